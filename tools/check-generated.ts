@@ -5,7 +5,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runProgramSync } from './run-program.js';
+import { runProgramSync } from './run-program.ts';
 
 const generated = 'packages/protocol/src/gen';
 

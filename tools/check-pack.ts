@@ -6,8 +6,8 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { formatMessage } from 'publint/utils';
 import { publint } from 'publint';
-import { entriesOf, packAll, readManifest, unpack, type Manifest, type Packed } from './packages.js';
-import { runProgram } from './run-program.js';
+import { entriesOf, packAll, readManifest, unpack, type Manifest, type Packed } from './packages.ts';
+import { runProgram } from './run-program.ts';
 
 // Inside the repository, so that the packages find their dependencies in its node_modules.
 const folder = resolve('reports/pack');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createNodesV2 } from './nx-plugin.mjs';
-import { findFiles } from './testing/tiers.js';
+import { findFiles } from './testing/tiers.ts';
 
 interface Suite {
   readonly implicitDependencies: readonly string[];

@@ -8,7 +8,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { locationsOf, packAll, publicNames, readManifest } from './packages.js';
+import { locationsOf, packAll, publicNames, readManifest } from './packages.ts';
 
 function fail(message: string): never {
   console.error(message);

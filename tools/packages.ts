@@ -1,6 +1,6 @@
 /** The packages of this repository that are published, and how they are packed. */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { runProgram, runProgramSync } from './run-program.js';
+import { runProgram, runProgramSync } from './run-program.ts';
 
 /** The fields of a package.json that the tools read. */
 export interface Manifest {

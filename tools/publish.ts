@@ -5,8 +5,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { packOne } from './packages.js';
-import { publishAll } from './release/publish.js';
+import { packOne } from './packages.ts';
+import { publishAll } from './release/publish.ts';
 
 /** GitHub shows lines with its prefix in the summary of a run that has succeeded. */
 const WARNING = process.env['GITHUB_ACTIONS'] === 'true' ? '::warning::' : 'Warning: ';

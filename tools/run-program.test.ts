@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runProgram, runProgramSync } from './run-program.js';
+import { runProgram, runProgramSync } from './run-program.ts';
 
 it('finds npm, which is a .cmd file on Windows', { tags: 'slow' }, async () => {
   expect(await runProgram('npm', ['--version'])).toMatch(/^\d+\.\d+/);

@@ -1,4 +1,4 @@
-import { median } from './latencies.js';
+import { median } from './latencies.ts';
 
 /**
  * Measures each side once per round, and returns the figures by side. The order is reversed in

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
-import { buildProgram } from '../../tests/build/build-program.js';
-import { ReleaseSource } from '../../tests/upgrade/release-source.js';
-import { cpuTimeMs } from './cpu-time.js';
-import type { Cleanup } from './cleanup.js';
-import type { Sdk } from './release-sdk.js';
+import { buildProgram } from '../../tests/build/build-program.ts';
+import { ReleaseSource } from '../../tests/upgrade/release-source.ts';
+import { cpuTimeMs } from './cpu-time.ts';
+import type { Cleanup } from './cleanup.ts';
+import type { Sdk } from './release-sdk.ts';
 
 /** Server processes in a temporary folder, which is removed at the end. */
 export async function withCluster<T>(

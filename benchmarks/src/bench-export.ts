@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ProcessCluster } from '@zkl/cli/cluster';
-import { buildProgram } from '../../tests/build/build-program.js';
-import { serverCpuMs, withCluster } from './bench-cluster.js';
+import { buildProgram } from '../../tests/build/build-program.ts';
+import { serverCpuMs, withCluster } from './bench-cluster.ts';
 
 /** Options of `bench export`. */
 export interface BenchExportOptions {

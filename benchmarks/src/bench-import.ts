@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
-import * as files from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';
-import { buildProgram } from '../../tests/build/build-program.js';
-import { freePort } from '../../tests/support/ports.js';
+import * as files from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.ts';
+import { buildProgram } from '../../tests/build/build-program.ts';
+import { freePort } from '../../tests/support/ports.ts';
 
 /** Options of `bench import`. */
 export interface BenchImportOptions {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, type Client } from '@zkl/client-sdk';
-import { serverCpuMs, withCluster } from './bench-cluster.js';
-import { EventLoopProbe } from './event-loop-probe.js';
+import { serverCpuMs, withCluster } from './bench-cluster.ts';
+import { EventLoopProbe } from './event-loop-probe.ts';
 
 const SCRAPE_INTERVAL_MS = 15_000;
 const INSTANCES = 3;

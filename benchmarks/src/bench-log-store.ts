@@ -3,9 +3,9 @@ import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openDataFolder } from '@zkl/log-store';
-import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
-import { median } from './latencies.js';
-import { Cleanup } from './cleanup.js';
+import { inAlternatingRounds, medianRatio } from './alternating-rounds.ts';
+import { median } from './latencies.ts';
+import { Cleanup } from './cleanup.ts';
 
 /** Options of `bench log-store`. */
 export interface BenchLogStoreOptions {

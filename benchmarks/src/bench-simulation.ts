@@ -2,9 +2,9 @@
  * How many blocks of seeds find each bug of tests/simulation/corpus. It uses the runner behind
  * `simulate`, which itself always starts at the first seed, and runs a single seed twice.
  */
-import { loadCorpus, type Program } from '../../tests/simulation/corpus/load-corpus.js';
-import { isAssertion } from '../../packages/testing/src/simulation/is-assertion.js';
-import { SeedRunner } from '../../packages/testing/src/simulation/seed-runner.js';
+import { loadCorpus, type Program } from '../../tests/simulation/corpus/load-corpus.ts';
+import { isAssertion } from '../../packages/testing/src/simulation/is-assertion.ts';
+import { SeedRunner } from '../../packages/testing/src/simulation/seed-runner.ts';
 
 export interface SimulationSettings {
   readonly blocks: number;

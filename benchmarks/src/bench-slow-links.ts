@@ -1,16 +1,16 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import { buildProgram } from '../../tests/build/build-program.js';
-import { LinkProxy } from '../../tests/robustness/network/link-proxy.js';
-import { Path } from '../../tests/robustness/network/path.js';
-import { Random } from '../../tests/robustness/workload/random.js';
-import { findEtcd } from './compare/peers/find-peers.js';
-import { Cluster } from './compare/systems/cluster.js';
-import { etcdServers } from './compare/systems/etcd.js';
-import type { Place, ServerKind } from './compare/systems/system.js';
-import { zklServers } from './compare/systems/zkl.js';
-import { median } from './latencies.js';
-import { Cleanup } from './cleanup.js';
+import { buildProgram } from '../../tests/build/build-program.ts';
+import { LinkProxy } from '../../tests/robustness/network/link-proxy.ts';
+import { Path } from '../../tests/robustness/network/path.ts';
+import { Random } from '../../tests/robustness/workload/random.ts';
+import { findEtcd } from './compare/peers/find-peers.ts';
+import { Cluster } from './compare/systems/cluster.ts';
+import { etcdServers } from './compare/systems/etcd.ts';
+import type { Place, ServerKind } from './compare/systems/system.ts';
+import { zklServers } from './compare/systems/zkl.ts';
+import { median } from './latencies.ts';
+import { Cleanup } from './cleanup.ts';
 
 interface LinksOptions {
   readonly roundTripsMs: readonly number[];

@@ -1,10 +1,10 @@
-import { ReleaseSource } from '../../tests/upgrade/release-source.js';
-import { buildProgram } from '../../tests/build/build-program.js';
-import { median } from './latencies.js';
-import { builtSdk } from './locks/built-sdk.js';
-import { Cleanup } from './cleanup.js';
-import type { Sdk } from './release-sdk.js';
-import { runScene, type Observation, type Release, type Scene } from './slow-party-scene.js';
+import { ReleaseSource } from '../../tests/upgrade/release-source.ts';
+import { buildProgram } from '../../tests/build/build-program.ts';
+import { median } from './latencies.ts';
+import { builtSdk } from './locks/built-sdk.ts';
+import { Cleanup } from './cleanup.ts';
+import type { Sdk } from './release-sdk.ts';
+import { runScene, type Observation, type Release, type Scene } from './slow-party-scene.ts';
 
 /** The scenes, by who is slow. */
 export const SLOW_PARTIES: Readonly<Record<string, Scene>> = {

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import nodeTls, { type EphemeralKeyInfo } from 'node:tls';
 import type { ProcessCluster } from '@zkl/cli/cluster';
-import { serverCpuMs, withCluster } from './bench-cluster.js';
-import { usageOf } from './compare/systems/usage.js';
-import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
-import { builtSdk } from './locks/built-sdk.js';
-import { Cleanup } from './cleanup.js';
-import type { Sdk } from './release-sdk.js';
-import { policyWith } from './benchmark-policy.js';
-import { WriteLoad } from './write-load.js';
+import { serverCpuMs, withCluster } from './bench-cluster.ts';
+import { usageOf } from './compare/systems/usage.ts';
+import { inAlternatingRounds, medianRatio } from './alternating-rounds.ts';
+import { builtSdk } from './locks/built-sdk.ts';
+import { Cleanup } from './cleanup.ts';
+import type { Sdk } from './release-sdk.ts';
+import { policyWith } from './benchmark-policy.ts';
+import { WriteLoad } from './write-load.ts';
 
 /** Options of `bench tls`. */
 export interface BenchTlsOptions {

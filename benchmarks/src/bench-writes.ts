@@ -1,9 +1,9 @@
-import { serverCpuMs, startVersion, withCluster, type Version } from './bench-cluster.js';
-import { inAlternatingRounds, medianRatio } from './alternating-rounds.js';
-import { median, type Latencies } from './latencies.js';
-import { builtSdk } from './locks/built-sdk.js';
-import { Cleanup } from './cleanup.js';
-import { WriteLoad } from './write-load.js';
+import { serverCpuMs, startVersion, withCluster, type Version } from './bench-cluster.ts';
+import { inAlternatingRounds, medianRatio } from './alternating-rounds.ts';
+import { median, type Latencies } from './latencies.ts';
+import { builtSdk } from './locks/built-sdk.ts';
+import { Cleanup } from './cleanup.ts';
+import { WriteLoad } from './write-load.ts';
 
 /** Options of `bench writes`. */
 export interface BenchWritesOptions {

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ProcessCluster } from '@zkl/cli/cluster';
-import { until } from '../../tests/support/until.js';
+import { until } from '../../tests/support/until.ts';
 
 /** Reads what `longest-turn.mjs` records in the servers that were started with `environment`. */
 export class EventLoopProbe implements Disposable {

@@ -2,13 +2,13 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
-import { startTrialCluster } from '../../tests/robustness/faults/trial-cluster.js';
-import { LinkProxy } from '../../tests/robustness/network/link-proxy.js';
-import { Path } from '../../tests/robustness/network/path.js';
-import { Random } from '../../tests/robustness/workload/random.js';
-import { until } from '../../tests/support/until.js';
-import { Cleanup } from './cleanup.js';
-import type { Sdk } from './release-sdk.js';
+import { startTrialCluster } from '../../tests/robustness/faults/trial-cluster.ts';
+import { LinkProxy } from '../../tests/robustness/network/link-proxy.ts';
+import { Path } from '../../tests/robustness/network/path.ts';
+import { Random } from '../../tests/robustness/workload/random.ts';
+import { until } from '../../tests/support/until.ts';
+import { Cleanup } from './cleanup.ts';
+import type { Sdk } from './release-sdk.ts';
 
 export interface Release {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, type Client } from '@zkl/client-sdk';
-import { Latencies } from './latencies.js';
+import { Latencies } from './latencies.ts';
 
 /** A load of writes. */
 export interface WriteLoadOptions {

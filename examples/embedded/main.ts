@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startApplication } from './application.js';
+import { startApplication } from './application.ts';
 
 const dataDir = await mkdtemp(join(tmpdir(), 'zkl-example-'));
 try {

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { EventEmitter, on, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
-import { openCluster } from './cluster.js';
+import { openCluster } from './cluster.ts';
 
 await using cluster = await openCluster();
 await using client = createClient({ endpoints: cluster.endpoints });

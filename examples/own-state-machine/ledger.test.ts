@@ -1,5 +1,5 @@
 import { stateMachineSuite } from '@zkl/consensus/testing'; // needs the separate packages
-import { Ledger } from './ledger.js';
+import { Ledger } from './ledger.ts';
 
 stateMachineSuite('Ledger', {
   create: () => new Ledger(),

@@ -1,8 +1,8 @@
 /** The process of one server: `server.ts DIRECTORY ID PORT PORT PORT`. */
 import { ConsensusNode, systemClock } from '@zkl/consensus';
 import { openDataFolder } from '@zkl/log-store';
-import { Ledger } from './ledger.js';
-import { TcpTransport } from './transport.js';
+import { Ledger } from './ledger.ts';
+import { TcpTransport } from './transport.ts';
 
 const [directory = '', ...numbers] = process.argv.slice(2);
 const [id = 0, ...ports] = numbers.map(Number);

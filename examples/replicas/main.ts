@@ -5,7 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { FromReplica } from './replica.js';
+import type { FromReplica } from './replica.ts';
 
 /** The running replicas by id, and every invoice that they have issued. */
 const replicas = new Map<number, ChildProcess>();

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { startReplica, type ReplicaOptions } from './application.js';
+import { startReplica, type ReplicaOptions } from './application.ts';
 
 /** A message from a replica: an invoice number (a string, because it has 64 bits), or readiness. */
 export type FromReplica = { readonly invoice: string } | { readonly isReady: true };

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocketServer, type WebSocket } from 'ws';
-import { Connections } from './connections.js';
+import { Connections } from './connections.ts';
 
 test('a request to an owner that never replies fails after 8 s', async () => {
   const owner = new WebSocketServer({ host: '127.0.0.1', port: 0 });

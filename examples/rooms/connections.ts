@@ -1,5 +1,5 @@
 import { WebSocket } from 'ws';
-import type { Frame, Reply, Request } from './protocol.js';
+import type { Frame, Reply, Request } from './protocol.ts';
 
 const TIMEOUT_MS = 8_000;
 /** These limit what is buffered for an instance that is frozen or slow. */

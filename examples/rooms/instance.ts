@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createClient } from '@zkl/client-sdk';
 import { WebSocketServer, type WebSocket } from 'ws';
-import { Connections } from './connections.js';
-import { checkRequest, InvalidRequest } from './protocol.js';
-import type { Frame, Reply, Request } from './protocol.js';
-import { Room } from './room.js';
-import { createRouter } from './router.js';
-import { Store } from './store.js';
+import { Connections } from './connections.ts';
+import { checkRequest, InvalidRequest } from './protocol.ts';
+import type { Frame, Reply, Request } from './protocol.ts';
+import { Room } from './room.ts';
+import { createRouter } from './router.ts';
+import { Store } from './store.ts';
 
 const { HOST = '127.0.0.1', PORT = 0, CHROOT } = process.env;
 const { IDLE_MS = 30_000, SAVE_MS = 0 } = process.env;

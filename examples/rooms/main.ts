@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { createClient, lockHolder } from '@zkl/client-sdk';
-import { openCluster } from './cluster.js';
-import { Connections } from './connections.js';
+import { openCluster } from './cluster.ts';
+import { Connections } from './connections.ts';
 
 await using cluster = await openCluster();
 await using client = createClient({ endpoints: cluster.endpoints });

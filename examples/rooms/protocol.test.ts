@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkRequest, InvalidRequest } from './protocol.js';
+import { checkRequest, InvalidRequest } from './protocol.ts';
 
 const check = (room: string) => checkRequest({ room, id: '1', text: 'hello' });
 

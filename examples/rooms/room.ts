@@ -1,5 +1,5 @@
 import type { Held } from '@zkl/client-sdk';
-import { InvalidRequest, type Message } from './protocol.js';
+import { InvalidRequest, type Message } from './protocol.ts';
 
 /** With this limit a room fits into a znode. */
 const MESSAGES_MAX = 500;

@@ -1,9 +1,9 @@
 import { lockHolder, type Client } from '@zkl/client-sdk';
 import { startTestCluster } from '@zkl/testing';
 import { afterAll, expect, test } from 'vitest';
-import type { Message } from './protocol.js';
-import { Room } from './room.js';
-import { createRouter, untilMoved } from './router.js';
+import type { Message } from './protocol.ts';
+import { Room } from './room.ts';
+import { createRouter, untilMoved } from './router.ts';
 
 const cluster = await startTestCluster({ servers: 1 });
 afterAll(() => cluster.close());

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { fencedGet, fencedSet } from '@zkl/client-sdk/recipes/fencing';
-import type { Message } from './protocol.js';
+import type { Message } from './protocol.ts';
 
 /**
  * Stands for your database. It refuses a token below the highest seen. A room's

@@ -1,6 +1,6 @@
 import { createClient } from '@zkl/client-sdk';
-import { openCluster } from './cluster.js';
-import { withWorkerId, type Worker } from './snowflake.js';
+import { openCluster } from './cluster.ts';
+import { withWorkerId, type Worker } from './snowflake.ts';
 
 await using cluster = await openCluster();
 await using a = createClient({ endpoints: cluster.endpoints });

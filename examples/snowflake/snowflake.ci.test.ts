@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as sdk from '@zkl/client-sdk';
 import { startTestCluster } from '@zkl/testing';
 import { expect, test } from 'vitest';
-import * as snowflake from './snowflake.js';
+import * as snowflake from './snowflake.ts';
 
 const SOURCE = new URL('snowflake.ts', import.meta.url);
 /** Processes ask for ids at multiples of this time on their clocks, so that a repeat is likely. */

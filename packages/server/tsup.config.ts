@@ -1,6 +1,6 @@
 import { commandLine, library } from '@zkl/dev-tools/tsup';
 import { defineConfig } from 'tsup';
-import { CHILD, linkHelperFiles, withoutChildProgram, writeHelperFiles } from './build/helper-files.js';
+import { CHILD, linkHelperFiles, withoutChildProgram, writeHelperFiles } from './build/helper-files.ts';
 
 export default defineConfig([
   {

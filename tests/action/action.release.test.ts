@@ -5,9 +5,9 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { blocksOf, readPage } from '../cli/manual/follow-page.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { installRunner, Job } from './job.js';
+import { blocksOf, readPage } from '../cli/manual/follow-page.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { installRunner, Job } from './job.ts';
 
 interface Workflow {
   readonly jobs: Record<string, { steps: { uses?: string; with?: Record<string, string>; run?: string }[] }>;

@@ -6,9 +6,9 @@ import { chmodSync, cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, 
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
-import { runProgramSync } from '../../tools/run-program.js';
-import { nodeBinary } from '../../tools/test-matrix/node-binary.js';
-import { findFiles } from '../../tools/testing/tiers.js';
+import { runProgramSync } from '../../tools/run-program.ts';
+import { nodeBinary } from '../../tools/test-matrix/node-binary.ts';
+import { findFiles } from '../../tools/testing/tiers.ts';
 
 type Values = Record<string, string>;
 

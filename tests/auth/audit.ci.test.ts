@@ -2,12 +2,12 @@
 import { createClient } from '@connectrpc/connect';
 import { BackupService, SessionService } from '@zkl/protocol';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openSession, StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { ServerLog } from '../support/server-log.js';
-import { until } from '../support/until.js';
-import { codeOf, startGuarded, transportOf, type Guarded } from './support.js';
+import { openSession, StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { ServerLog } from '../support/server-log.ts';
+import { until } from '../support/until.ts';
+import { codeOf, startGuarded, transportOf, type Guarded } from './support.ts';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;

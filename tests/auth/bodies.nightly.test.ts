@@ -13,12 +13,12 @@ import {
 } from '@zkl/protocol';
 import { CLASS_SYNC, encodeCallStart, FRAME_MESSAGE } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { pathOf } from '../server/raw-client.js';
-import { StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { frameTransport } from './frame-transport.js';
-import { codeOf, exchange, startGuarded, tokenOf, WAYS, type Guarded } from './support.js';
+import { pathOf } from '../server/raw-client.ts';
+import { StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { frameTransport } from './frame-transport.ts';
+import { codeOf, exchange, startGuarded, tokenOf, WAYS, type Guarded } from './support.ts';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;

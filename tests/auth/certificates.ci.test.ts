@@ -5,8 +5,8 @@ import { createClient as createSdk } from '@zkl/client-sdk';
 import { AuthService, ZnodeService } from '@zkl/protocol';
 import { writeAuthority, writeCertificate } from '@zkl/server/internal/certificates';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { codeOf, POLICY, startGuarded, tokenOf, watchOf, type Guarded } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { codeOf, POLICY, startGuarded, tokenOf, watchOf, type Guarded } from './support.ts';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;

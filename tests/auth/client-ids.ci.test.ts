@@ -5,11 +5,11 @@ import { createClient as createSdk } from '@zkl/client-sdk';
 import { HistoryService, ZnodeService } from '@zkl/protocol';
 import { appendEncodedWrite, asCaller, ByteWriter, encodeCommand } from '@zkl/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { type Cluster, startCluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { codeOf, exchange, fileWith, POLICY, tokenOf, transportOf, WAYS, type Way } from './support.js';
+import { StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { type Cluster, startCluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { codeOf, exchange, fileWith, POLICY, tokenOf, transportOf, WAYS, type Way } from './support.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

@@ -2,9 +2,9 @@ import { create, fromBinary, toBinary, type DescMessage, type DescMethod, type M
 import { Code, ConnectError, type Transport } from '@connectrpc/connect';
 import { AuthService, ErrorDetailSchema } from '@zkl/protocol';
 import { CALL_MAGIC, encodeCallStart, encodeClose, encodeSelect } from '@zkl/wire';
-import { messageFrame, pathOf, RawClient } from '../server/raw-client.js';
-import type { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
+import { messageFrame, pathOf, RawClient } from '../server/raw-client.ts';
+import type { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
 
 /**
  * Wraps a direct connection as a Connect transport, so that one test covers all protocols. It sends

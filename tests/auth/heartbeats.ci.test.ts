@@ -4,10 +4,10 @@ import { createClient } from '@connectrpc/connect';
 import { createClient as createSdkClient } from '@zkl/client-sdk';
 import { SessionService, type SessionRef } from '@zkl/protocol';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { openSession, StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { openSession, StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
 import {
   APP_GRANT,
   codeOf,
@@ -21,7 +21,7 @@ import {
   transportOf,
   type Guarded,
   type Way,
-} from './support.js';
+} from './support.ts';
 
 const ANYONE_MAY_WRITE = `${POLICY}  - { to: anyone, path: /, allow: [admin] }\n`;
 

@@ -6,11 +6,11 @@ import { InspectService } from '@zkl/protocol';
 import { createClient as createSdkClient, type Client } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { ServerLog } from '../support/server-log.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { codeOf, fileWith, POLICY, startGuarded, tokenOf, type Guarded } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { ServerLog } from '../support/server-log.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { codeOf, fileWith, POLICY, startGuarded, tokenOf, type Guarded } from './support.ts';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;

@@ -1,12 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ChangingCluster } from '../members/changing-cluster.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import type { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { newAuthority } from '../tls/support.js';
-import { POLICY, tokenOf } from './support.js';
+import { ChangingCluster } from '../members/changing-cluster.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { newAuthority } from '../tls/support.ts';
+import { POLICY, tokenOf } from './support.ts';
 
 const NO_POLICY = { auth: {} };
 

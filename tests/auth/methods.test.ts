@@ -4,12 +4,12 @@ import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import { createClient, type Transport } from '@connectrpc/connect';
 import * as protocol from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { METHOD_NEEDS } from '../../packages/server/src/security/auth/required-rights.js';
-import { detailOf } from '../server/clients.js';
-import { pathOf } from '../server/raw-client.js';
-import { openSession } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { codeOf, startGuarded, STREAM_WAYS, tokenOf, WAYS, type Guarded, type Way } from './support.js';
+import { METHOD_NEEDS } from '../../packages/server/src/security/auth/required-rights.ts';
+import { detailOf } from '../server/clients.ts';
+import { pathOf } from '../server/raw-client.ts';
+import { openSession } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { codeOf, startGuarded, STREAM_WAYS, tokenOf, WAYS, type Guarded, type Way } from './support.ts';
 
 const { grpcHealthV1, grpcReflectionV1, grpcReflectionV1alpha, AuthService, SessionService, ZnodeService } = protocol;
 const METHODS = [protocol, grpcHealthV1, grpcReflectionV1, grpcReflectionV1alpha]

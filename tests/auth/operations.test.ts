@@ -4,9 +4,9 @@ import { sample } from '@zkl/dev-tools/sample';
 import { Relation, ZnodeService } from '@zkl/protocol';
 import type { Command, Compare, Query, Reply, TransactionCommand, TransactionOperation } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { codeOf, exchange, startGuarded, STREAM_WAYS, WAYS, type Guarded, type Operation } from './support.js';
+import { StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { codeOf, exchange, startGuarded, STREAM_WAYS, WAYS, type Guarded, type Operation } from './support.ts';
 
 type Case = readonly [Operation, allowed: string];
 

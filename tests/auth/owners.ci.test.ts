@@ -5,11 +5,11 @@ import { ClusterService, SessionService, WatchScope, WatchService, ZnodeService 
 import { LEVEL_OF_RESERVES } from '@zkl/wire';
 import { requests as r } from '@zkl/zookeeper/testing';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import type { TestServerOptions } from '../support/cluster.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { openSession } from '../zookeeper/harness.js';
-import { codeOf, exchange, POLICY, startGuarded, tokenOf, watchOf, type Guarded } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import type { TestServerOptions } from '../support/cluster.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { openSession } from '../zookeeper/harness.ts';
+import { codeOf, exchange, POLICY, startGuarded, tokenOf, watchOf, type Guarded } from './support.ts';
 
 const OPEN = { timeoutMs: 120_000, secretHash: new Uint8Array(32) };
 const WAYS = ['frames', 'gRPC', 'Connect with JSON and GET'] as const;

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { fileWith } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { fileWith } from './support.ts';
 
 const PAGE = readFileSync(new URL('../../docs/reference/policy.md', import.meta.url), 'utf8');
 const EXAMPLE = /```yaml\n([^`]*)```/.exec(PAGE)![1]!;

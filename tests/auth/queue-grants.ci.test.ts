@@ -1,8 +1,8 @@
 import { createClient, enqueue, Queue, type Client } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.ts';
 
 it('a producer that may only write creates its queue, and a consumer needs no grant above it', async () => {
   await using cleanup = new Cleanup();

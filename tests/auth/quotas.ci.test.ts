@@ -4,11 +4,11 @@ import { ZnodeService } from '@zkl/protocol';
 import { LEVEL_MAX } from '@zkl/wire';
 import { ERROR, requests } from '@zkl/zookeeper/testing';
 import { afterEach, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import type { TestServerOptions } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { startWithPolicy } from '../zookeeper/guarded.js';
-import { POLICY, startGuarded, tokenOf, WAYS } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import type { TestServerOptions } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { startWithPolicy } from '../zookeeper/guarded.ts';
+import { POLICY, startGuarded, tokenOf, WAYS } from './support.ts';
 
 const cleanup = new Cleanup();
 afterEach(() => cleanup[Symbol.asyncDispose]());

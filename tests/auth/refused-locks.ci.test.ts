@@ -1,10 +1,10 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, expect, it, vi } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { expectWarning } from '../support/warnings.js';
-import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { expectWarning } from '../support/warnings.ts';
+import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.ts';
 
 const PATH = '/top/app/lock';
 

@@ -10,10 +10,10 @@ import {
   ZnodeService,
 } from '@zkl/protocol';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { openSession, StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { frameTransport } from './frame-transport.js';
+import { openSession, StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { frameTransport } from './frame-transport.ts';
 import {
   APP_GRANT,
   codeOf,
@@ -26,7 +26,7 @@ import {
   watchOf,
   WAYS,
   type Guarded,
-} from './support.js';
+} from './support.ts';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;

@@ -2,10 +2,10 @@
 import { createClient } from '@connectrpc/connect';
 import { Consistency, SessionService, ZnodeService } from '@zkl/protocol';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { codeOf, startGuarded, type Guarded } from './support.js';
+import { StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { codeOf, startGuarded, type Guarded } from './support.ts';
 
 const LIMIT = 8;
 const FUTURE = 1n << 60n;

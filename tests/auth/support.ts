@@ -26,11 +26,11 @@ import {
   type Reply,
   type StreamOperation,
 } from '@zkl/wire';
-import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer, type TestServerOptions } from '../support/cluster.js';
-import { ServerLog } from '../support/server-log.js';
-import { until } from '../support/until.js';
-import { frameTransport } from './frame-transport.js';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startServer, type TestServerOptions } from '../support/cluster.ts';
+import { ServerLog } from '../support/server-log.ts';
+import { until } from '../support/until.ts';
+import { frameTransport } from './frame-transport.ts';
 
 export const tokenOf = (name: string): string => `secret-of-${name}`;
 export const hashOf = (token: string): string => `sha256:${createHash('sha256').update(token).digest('hex')}`;

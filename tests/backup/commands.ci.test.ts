@@ -8,11 +8,11 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
 import { verifyBackup } from '@zkl/server/backup';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { startZkl, zkl } from '../cli/run-zkl.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { until } from '../support/until.js';
-import { addBulk, textIn, zxidOf } from './support.js';
+import { startZkl, zkl } from '../cli/run-zkl.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { until } from '../support/until.ts';
+import { addBulk, textIn, zxidOf } from './support.ts';
 
 const SLOW = ['--limits-snapshot-bytes-per-second', `${4 << 20}`, '--timing-election-timeout-ms', '3000'];
 const cleanup = new Cleanup();

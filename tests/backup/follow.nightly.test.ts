@@ -5,11 +5,11 @@ import { backupSource } from '@zkl/client-sdk/backup';
 import { restoreServer } from '@zkl/server';
 import { followCluster, loadBackup, verifyBackup, type FollowEvent, type FollowOptions } from '@zkl/server/backup';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { clientOf, SHORT_LOG, textIn, zxidOf } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { clientOf, SHORT_LOG, textIn, zxidOf } from './support.ts';
 
 let cleanup: Cleanup;
 let folder: string;

@@ -5,13 +5,13 @@ import type { Client } from '@zkl/client-sdk';
 import { backupSource, saveBackup } from '@zkl/client-sdk/backup';
 import { followCluster } from '@zkl/server/backup';
 import { expect, it } from 'vitest';
-import { fileWith, hashOf, tokenOf } from '../auth/support.js';
-import { runInProcess, startSite } from '../cli/transfer/transfer-site.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { clientOf } from './support.js';
+import { fileWith, hashOf, tokenOf } from '../auth/support.ts';
+import { runInProcess, startSite } from '../cli/transfer/transfer-site.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { clientOf } from './support.ts';
 
 const POLICY = `callers:
 ${['anna', 'deploy'].map((name) => `  ${name}: { token: "${hashOf(tokenOf(name))}" }`).join('\n')}

@@ -4,11 +4,11 @@ import { backupSource, saveBackup } from '@zkl/client-sdk/backup';
 import { loadBackup, verifyBackup } from '@zkl/server/backup';
 import { startTestCluster } from '@zkl/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { POLICY, startGuarded, tokenOf } from '../auth/support.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { addBulk, clientOf, SHORT_LOG, stallingStream, textIn, zxidOf } from './support.js';
+import { POLICY, startGuarded, tokenOf } from '../auth/support.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { addBulk, clientOf, SHORT_LOG, stallingStream, textIn, zxidOf } from './support.ts';
 
 let cleanup: Cleanup;
 let folder: string;

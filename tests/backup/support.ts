@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { Writable } from 'node:stream';
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
 import { loadBackup, type Until } from '@zkl/server/backup';
-import type { Cleanup } from '../support/cleanup.js';
+import type { Cleanup } from '../support/cleanup.ts';
 
 /** Limits with which a few MiB of writes cause snapshots and purge the log. */
 export const SHORT_LOG = { snapshotEveryBytes: 65_536, logSegmentBytes: 1 << 20, logRetainedBytes: 0 };

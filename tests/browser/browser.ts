@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core';
-import type { Cleanup } from '../support/cleanup.js';
-import type * as entry from './page-entry.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import type * as entry from './page-entry.ts';
 
 /** The globals of the test page: the SDK's bundled browser entry point, and a client. */
 declare global {

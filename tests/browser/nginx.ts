@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { findProgram } from './browser.js';
+import { temporaryDirectory, type Cleanup } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { findProgram } from './browser.ts';
 
 export const nginxPath = findProgram('nginx');
 

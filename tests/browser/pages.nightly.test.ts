@@ -1,11 +1,11 @@
 import type { Session } from '@zkl/client-sdk/web';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startGuardedCluster, TOKENS } from '../sdk/guarded-cluster.js';
-import { Cleanup } from '../support/cleanup.js';
-import { type Cluster, startCluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { chromiumPath, TestBrowser } from './browser.js';
+import { startGuardedCluster, TOKENS } from '../sdk/guarded-cluster.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { type Cluster, startCluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { chromiumPath, TestBrowser } from './browser.ts';
 
 const missing = chromiumPath === undefined ? ' (skipped: this machine has no Chromium)' : '';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { chromiumPath, TestBrowser } from './browser.js';
-import { nginxPath, startNginx } from './nginx.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { chromiumPath, TestBrowser } from './browser.ts';
+import { nginxPath, startNginx } from './nginx.ts';
 
 const isMissing = chromiumPath === undefined || nginxPath === undefined;
 const missing = isMissing ? ' (skipped: this machine has no Chromium, or no nginx)' : '';

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import type { Plugin } from 'esbuild';
 import { build } from 'tsup';
-import { makeBuildDirectory } from './reaper.js';
+import { makeBuildDirectory } from './reaper.ts';
 
 /** A program bundled from the current sources. */
 export interface ProgramBuild {

@@ -1,7 +1,7 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { startLocalCluster } from '../support/local-cluster.js';
-import { startZkl, temporaryFolder, zkl } from './run-zkl.js';
+import { startLocalCluster } from '../support/local-cluster.ts';
+import { startZkl, temporaryFolder, zkl } from './run-zkl.ts';
 
 async function traces(client: Client): Promise<string[]> {
   const { children } = await client.listChildren('/');

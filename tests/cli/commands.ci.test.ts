@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startLocalCluster } from '../support/local-cluster.js';
-import { type Run, zkl } from './run-zkl.js';
-import { typeIntoShell } from './type-into-shell.js';
+import { startLocalCluster } from '../support/local-cluster.ts';
+import { type Run, zkl } from './run-zkl.ts';
+import { typeIntoShell } from './type-into-shell.ts';
 
 let parent: string;
 let cluster: ProcessCluster;

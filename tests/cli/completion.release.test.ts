@@ -6,10 +6,10 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CLUSTER_FILE } from '../../packages/cli/src/local-cluster/state/cluster-file.js';
-import { Cluster } from '../support/cluster.js';
-import { NEVER_MS, until } from '../support/until.js';
-import { startZkl, zkl } from './run-zkl.js';
+import { CLUSTER_FILE } from '../../packages/cli/src/local-cluster/state/cluster-file.ts';
+import { Cluster } from '../support/cluster.ts';
+import { NEVER_MS, until } from '../support/until.ts';
+import { startZkl, zkl } from './run-zkl.ts';
 
 /**
  * Hostile names with distinct initials. A shell that evaluates one creates the file `evaluated`.

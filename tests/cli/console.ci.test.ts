@@ -4,10 +4,10 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { createClient } from '@zkl/client-sdk/web';
 import { createServer } from '@zkl/server';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { fileWith, POLICY, tokenOf } from '../auth/support.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startCluster, type Cluster } from '../support/cluster.js';
-import { startZkl, zkl, type RunningZkl } from './run-zkl.js';
+import { fileWith, POLICY, tokenOf } from '../auth/support.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startCluster, type Cluster } from '../support/cluster.ts';
+import { startZkl, zkl, type RunningZkl } from './run-zkl.ts';
 
 const WHO_AM_I = '/zkl.v1.AuthService/WhoAmI';
 

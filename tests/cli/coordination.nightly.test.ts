@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startLocalCluster } from '../support/local-cluster.js';
-import { startZkl, type Run, zkl } from './run-zkl.js';
-import { typeIntoShell } from './type-into-shell.js';
+import { startLocalCluster } from '../support/local-cluster.ts';
+import { startZkl, type Run, zkl } from './run-zkl.ts';
+import { typeIntoShell } from './type-into-shell.ts';
 
 let parent: string;
 let cluster: ProcessCluster;

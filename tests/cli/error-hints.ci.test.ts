@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { zkl } from './run-zkl.js';
-import { type Site, startSite } from './transfer/transfer-site.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { zkl } from './run-zkl.ts';
+import { type Site, startSite } from './transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

@@ -6,10 +6,10 @@ import { open, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { eventually, until } from '../support/until.js';
-import { startZkl, type RunningZkl } from './run-zkl.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { eventually, until } from '../support/until.ts';
+import { startZkl, type RunningZkl } from './run-zkl.ts';
 
 async function writerOf(cleanup: Cleanup, pipe: string): Promise<FileHandle> {
   // This fails until the pipe has a reader.

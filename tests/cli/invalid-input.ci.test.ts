@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { startZkl } from './run-zkl.js';
-import { typeIntoShell } from './type-into-shell.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { startZkl } from './run-zkl.ts';
+import { typeIntoShell } from './type-into-shell.ts';
 
 const cleanup = new Cleanup();
 let [cwd, endpoints] = ['', ''];

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { startZkl } from './run-zkl.js';
-import { runInProcess, siteAt, startSite } from './transfer/transfer-site.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { startZkl } from './run-zkl.ts';
+import { runInProcess, siteAt, startSite } from './transfer/transfer-site.ts';
 
 const patiently = { timeout: PATIENCE_MS };
 

@@ -6,8 +6,8 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
 
 /** The user's shell has neither the variables nor the PATH that npm has given to this test. */
 const env = {

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { type Site, startSite } from './transfer/transfer-site.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { type Site, startSite } from './transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

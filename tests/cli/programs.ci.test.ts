@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { openProcessCluster } from '@zkl/cli/cluster';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { runStart } from './local-cluster/run-start.js';
-import { zkl } from './run-zkl.js';
+import { runStart } from './local-cluster/run-start.ts';
+import { zkl } from './run-zkl.ts';
 
 let folder: string;
 let child: ChildProcess | undefined;

@@ -15,8 +15,8 @@ import {
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { Redlock } from '@zkl/redlock';
 import { afterAll, describe, expect, test, vi } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startSite } from './transfer/transfer-site.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startSite } from './transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 const site = await startSite(cleanup);

@@ -5,11 +5,11 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { endOf, ServerProcess } from '../support/server-process.js';
-import { until } from '../support/until.js';
-import { startZkl } from './run-zkl.js';
-import { startSite } from './transfer/transfer-site.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { endOf, ServerProcess } from '../support/server-process.ts';
+import { until } from '../support/until.ts';
+import { startZkl } from './run-zkl.ts';
+import { startSite } from './transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 const site = await startSite(cleanup);

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import { NameServer } from '../sdk/cluster/name-server.js';
-import { startLocalCluster } from '../support/local-cluster.js';
-import { zkl } from './run-zkl.js';
+import { NameServer } from '../sdk/cluster/name-server.ts';
+import { startLocalCluster } from '../support/local-cluster.ts';
+import { zkl } from './run-zkl.ts';
 
 test('the CLI finds a cluster by its DNS SRV name, from a flag or the environment', async () => {
   await using names = await NameServer.start();

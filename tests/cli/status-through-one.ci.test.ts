@@ -1,9 +1,9 @@
 import { PassThrough } from 'node:stream';
 import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
-import { Output } from '../../packages/cli/src/output/output.js';
-import type { Context } from '../../packages/cli/src/framework/context.js';
-import { statusCommand } from '../../packages/cli/src/commands/cluster/status-command.js';
+import { Output } from '../../packages/cli/src/output/output.ts';
+import type { Context } from '../../packages/cli/src/framework/context.ts';
+import { statusCommand } from '../../packages/cli/src/commands/cluster/status-command.ts';
 
 it('`status` shows all servers even if only one can be reached', async () => {
   await using cluster = await startTestCluster({ timeoutMs: 60_000 });

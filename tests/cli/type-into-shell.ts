@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
-import { type Environment, main } from '../../packages/cli/src/main.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { type Environment, main } from '../../packages/cli/src/main.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
 
 /**
  * Types lines into an interactive `zkl --json` in this process, and returns the objects that it has

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startLocalCluster } from '../support/local-cluster.js';
-import { startZkl, zkl } from './run-zkl.js';
+import { startLocalCluster } from '../support/local-cluster.ts';
+import { startZkl, zkl } from './run-zkl.ts';
 
 let parent: string;
 let cluster: ProcessCluster;

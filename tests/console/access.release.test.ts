@@ -4,13 +4,13 @@ import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { fileWith, hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.js';
-import { nginxPath, startNginx } from '../browser/nginx.js';
-import { startZkl, temporaryFolder, zkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../support/cleanup.js';
-import { openSession } from './clients.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
-import { expireJwts, jwtOf, jwtOptions } from './jwt.js';
+import { fileWith, hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.ts';
+import { nginxPath, startNginx } from '../browser/nginx.ts';
+import { startZkl, temporaryFolder, zkl } from '../cli/run-zkl.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { openSession } from './clients.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.ts';
+import { expireJwts, jwtOf, jwtOptions } from './jwt.ts';
 
 const pagesOf = (page: Page) => async () =>
   (await page.getByRole('navigation', { name: 'Pages' }).getByRole('link').allInnerTexts()).map((name) => name.trim());

@@ -4,14 +4,14 @@ import { writeFile } from 'node:fs/promises';
 import { createClient } from '@zkl/client-sdk';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { fileWith, hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.js';
-import { nginxPath, startNginx, startNginxWith } from '../browser/nginx.js';
-import { startZkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { newAuthority } from '../tls/support.js';
-import { expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
-import { expireJwts, jwtOf, jwtOptions } from './jwt.js';
+import { fileWith, hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.ts';
+import { nginxPath, startNginx, startNginxWith } from '../browser/nginx.ts';
+import { startZkl } from '../cli/run-zkl.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { newAuthority } from '../tls/support.ts';
+import { expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.ts';
+import { expireJwts, jwtOf, jwtOptions } from './jwt.ts';
 import {
   append,
   button,
@@ -23,7 +23,7 @@ import {
   row,
   untilWatching,
   upload,
-} from './tree-support.js';
+} from './tree-support.ts';
 
 const PATH = '/top/app/a';
 

@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import * as sdk from '@zkl/client-sdk';
 import type { ScheduledRun } from '@zkl/client-sdk';
 import { describe, expect, it, vi } from 'vitest';
-import { fileWith, POLICY, tokenOf } from '../auth/support.js';
-import { zkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { RARELY } from '../support/stored-job.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { expectAccessible, hasChromium, screenshot, signIn, useChromium } from './harness.js';
+import { fileWith, POLICY, tokenOf } from '../auth/support.ts';
+import { zkl } from '../cli/run-zkl.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { RARELY } from '../support/stored-job.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { expectAccessible, hasChromium, screenshot, signIn, useChromium } from './harness.ts';
 
 describe.skipIf(!hasChromium)('the run of a job', () => {
   const open = useChromium();

@@ -1,9 +1,9 @@
 import { restoreServer } from '@zkl/server';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.js';
-import { button, expectText, row, setHidden, startConsole, treeRow, untilWatching } from './tree-support.js';
-import { createAll, createChildren } from './znodes.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.ts';
+import { button, expectText, row, setHidden, startConsole, treeRow, untilWatching } from './tree-support.ts';
+import { createAll, createChildren } from './znodes.ts';
 
 describe.skipIf(!hasChromium)("the console's changes page", () => {
   const open = useChromium();

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createClient, type NodeClientOptions, type Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
-import type { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
 
 /** Opens a session of a new client. Its timeout is long enough for a busy machine. */
 export function openSession(cleanup: Cleanup, options: NodeClientOptions, timeoutMs = 120_000): Promise<Session> {

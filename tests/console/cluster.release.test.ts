@@ -1,11 +1,11 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { ChangingCluster } from '../members/changing-cluster.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { until } from '../support/until.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.js';
+import { ChangingCluster } from '../members/changing-cluster.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { until } from '../support/until.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.ts';
 
 const roles = (page: Page) => () => page.locator('.members .role').allTextContents();
 

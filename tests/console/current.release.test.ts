@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import { createClient, schedule, Schedules } from '@zkl/client-sdk';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { ChangingCluster } from '../members/changing-cluster.js';
-import { Cleanup } from '../support/cleanup.js';
-import { planCluster, startCluster, type TestServerOptions } from '../support/cluster.js';
-import { RARELY } from '../support/stored-job.js';
-import { until } from '../support/until.js';
-import { openSession } from './clients.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.js';
-import { button, confirm, dialog, startConsole, treeRow } from './tree-support.js';
-import { childName, createChildren } from './znodes.js';
+import { ChangingCluster } from '../members/changing-cluster.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { planCluster, startCluster, type TestServerOptions } from '../support/cluster.ts';
+import { RARELY } from '../support/stored-job.ts';
+import { until } from '../support/until.ts';
+import { openSession } from './clients.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.ts';
+import { button, confirm, dialog, startConsole, treeRow } from './tree-support.ts';
+import { childName, createChildren } from './znodes.ts';
 
 /** A busy machine must not cause an election of its own. */
 const CALM = { console: 'on', timing: { heartbeatMs: 500, electionTimeoutMs: 5_000 } } as const;

@@ -3,12 +3,12 @@ import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { POLICY, startGuarded, tokenOf } from '../auth/support.js';
-import { zkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../support/cleanup.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
-import { append, button, confirm, dialog, expectText, goTo, setHidden, startConsole, upload } from './tree-support.js';
-import { createAll } from './znodes.js';
+import { POLICY, startGuarded, tokenOf } from '../auth/support.ts';
+import { zkl } from '../cli/run-zkl.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.ts';
+import { append, button, confirm, dialog, expectText, goTo, setHidden, startConsole, upload } from './tree-support.ts';
+import { createAll } from './znodes.ts';
 
 async function expectFits(page: Page, name: string): Promise<void> {
   await screenshot(page, name);

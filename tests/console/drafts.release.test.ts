@@ -1,11 +1,11 @@
 import { createClient } from '@zkl/client-sdk';
 import type { Page, Route } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { expectAccessible, hasChromium, screenshot, signIn, useChromium } from './harness.js';
-import { append, button, confirm, dialog, editor, expectText, goTo, startConsole } from './tree-support.js';
+import { hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { expectAccessible, hasChromium, screenshot, signIn, useChromium } from './harness.ts';
+import { append, button, confirm, dialog, editor, expectText, goTo, startConsole } from './tree-support.ts';
 
 async function startTyping(page: Page, text: string): Promise<void> {
   await append(page, text);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.js';
-import { append, button, confirm, dialog, editor, expectText, goTo, startConsole, upload } from './tree-support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.ts';
+import { append, button, confirm, dialog, editor, expectText, goTo, startConsole, upload } from './tree-support.ts';
 
 describe.skipIf(!hasChromium)("the console's editor", () => {
   const open = useChromium();

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import type { AxeResults } from 'axe-core';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { chromiumPath, launchChromium } from '../browser/browser.js';
-import { scrollsSideways } from '../lab/support.js';
-import { PATIENCE_MS } from '../support/until.js';
+import { chromiumPath, launchChromium } from '../browser/browser.ts';
+import { scrollsSideways } from '../lab/support.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 export const hasChromium = chromiumPath !== undefined;
 

@@ -1,7 +1,7 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { vi } from 'vitest';
-import { fileWith } from '../auth/support.js';
-import type { Cleanup } from '../support/cleanup.js';
+import { fileWith } from '../auth/support.ts';
+import type { Cleanup } from '../support/cleanup.ts';
 
 const { publicKey, privateKey } = generateKeyPairSync('ed25519');
 

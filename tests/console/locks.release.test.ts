@@ -8,11 +8,11 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster, startServer } from '../support/cluster.js';
-import { openSession as openZooKeeperSession, startZklServer } from '../zookeeper/harness.js';
-import { blockHandover, openSession, waitInQueue } from './clients.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster, startServer } from '../support/cluster.ts';
+import { openSession as openZooKeeperSession, startZklServer } from '../zookeeper/harness.ts';
+import { blockHandover, openSession, waitInQueue } from './clients.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 const LAPTOP = { viewport: { width: 1280, height: 800 } };

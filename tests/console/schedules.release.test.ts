@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { createClient, schedule, Schedules } from '@zkl/client-sdk';
 import type { Page } from 'playwright-core';
 import { describe, expect, it, vi } from 'vitest';
-import { startGuarded, tokenOf, untilRisen } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { backdateAttempt, RARELY, storeJob } from '../support/stored-job.js';
-import { until } from '../support/until.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
+import { startGuarded, tokenOf, untilRisen } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { backdateAttempt, RARELY, storeJob } from '../support/stored-job.ts';
+import { until } from '../support/until.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.ts';
 
 const DAY_MS = 86_400_000;
 

@@ -1,9 +1,9 @@
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { openSession } from './clients.js';
-import { hasChromium, screenshot, useChromium } from './harness.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { openSession } from './clients.ts';
+import { hasChromium, screenshot, useChromium } from './harness.ts';
 
 describe.skipIf(!hasChromium)('the console', () => {
   const open = useChromium();

@@ -2,8 +2,8 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import type { Locator, Page } from 'playwright-core';
 import { expect } from 'vitest';
-import type { Cleanup } from '../support/cleanup.js';
-import { startServer, type TestServerOptions } from '../support/cluster.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { startServer, type TestServerOptions } from '../support/cluster.ts';
 
 export async function startConsole(cleanup: Cleanup, options: TestServerOptions = {}) {
   const { baseUrl, server } = await startServer(cleanup, { console: 'on', ...options });

@@ -1,12 +1,12 @@
 import { createClient } from '@zkl/client-sdk';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { NAMES_MAX } from '../../packages/console/src/page/tree/child-name-range.js';
-import { POLICY, startGuarded, tokenOf } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
-import { button, dialog, editor, expectText, goTo, setHidden, startConsole, treeRow } from './tree-support.js';
-import { childName, createAll, createChildren } from './znodes.js';
+import { NAMES_MAX } from '../../packages/console/src/page/tree/child-name-range.ts';
+import { POLICY, startGuarded, tokenOf } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.ts';
+import { button, dialog, editor, expectText, goTo, setHidden, startConsole, treeRow } from './tree-support.ts';
+import { childName, createAll, createChildren } from './znodes.ts';
 
 const search = (page: Page) => page.getByLabel('Go to a path, or filter names');
 const focused = (page: Page) => page.locator(':focus').last();

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.ts';
 import {
   append,
   button,
@@ -14,8 +14,8 @@ import {
   startConsole,
   treeRow,
   upload,
-} from './tree-support.js';
-import { createAll, createChildren } from './znodes.js';
+} from './tree-support.ts';
+import { createAll, createChildren } from './znodes.ts';
 
 const config = (timeoutMs: number, ...currencies: string[]): string =>
   `${JSON.stringify({ provider: 'primary', currencies, timeoutMs, retries: { attempts: 3, jitter: true } }, null, 2)}\n`;

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { createClient } from '@zkl/client-sdk';
 import type { Locator, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { openSession } from './clients.js';
-import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
+import { hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { openSession } from './clients.ts';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.ts';
 import {
   append,
   button,
@@ -20,8 +20,8 @@ import {
   treeRow,
   untilWatching,
   upload,
-} from './tree-support.js';
-import { createAll, createChildren } from './znodes.js';
+} from './tree-support.ts';
+import { createAll, createChildren } from './znodes.ts';
 
 const DESKTOP = { width: 1280, height: 800 };
 const PHONE = { width: 390, height: 800 };

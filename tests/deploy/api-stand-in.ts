@@ -7,8 +7,8 @@ import type { ListenOptions } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { authorityFilesIn, writeAuthority, writeCertificate } from '@zkl/server/internal/certificates';
-import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
-import { find, type Manifest } from './manifests.js';
+import { temporaryDirectory, type Cleanup } from '../support/cleanup.ts';
+import { find, type Manifest } from './manifests.ts';
 
 export interface ApiStandIn {
   /** The TCP port of the fake Kubernetes API server. Undefined if it listens on a Unix socket. */

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { pageOf } from '@zkl/console/internal/problems';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { fileWith } from '../auth/support.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { hasHelm, helm, podsOf, render } from './render-chart.js';
-import { readSource, ROOT, run, succeeds } from './support.js';
+import { fileWith } from '../auth/support.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { hasHelm, helm, podsOf, render } from './render-chart.ts';
+import { readSource, ROOT, run, succeeds } from './support.ts';
 
 async function copyOfDeploy(cleanup: Cleanup): Promise<string> {
   const copy = await temporaryDirectory(cleanup);

@@ -3,11 +3,11 @@ import { appendFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { find, parseManifests, type Manifest } from './manifests.js';
-import { CHART, hasHelm, helm, podsOf, render } from './render-chart.js';
-import { mistakesIn } from './schema-mistakes.js';
-import { blocksOf, run } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { find, parseManifests, type Manifest } from './manifests.ts';
+import { CHART, hasHelm, helm, podsOf, render } from './render-chart.ts';
+import { mistakesIn } from './schema-mistakes.ts';
+import { blocksOf, run } from './support.ts';
 
 const documented = (heading: string): object => parse(blocksOf('kubernetes', heading, 'yaml')[0]!) as object;
 const restoring = (restore: object, more = {}): object => ({

@@ -3,11 +3,11 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { find, parseManifests, type Manifest } from './manifests.js';
-import { environmentOf } from './pod-inputs.js';
-import { CHART, hasHelm, helm, podsOf, render } from './render-chart.js';
-import { mistakesIn } from './schema-mistakes.js';
-import { blocksOf, readSource } from './support.js';
+import { find, parseManifests, type Manifest } from './manifests.ts';
+import { environmentOf } from './pod-inputs.ts';
+import { CHART, hasHelm, helm, podsOf, render } from './render-chart.ts';
+import { mistakesIn } from './schema-mistakes.ts';
+import { blocksOf, readSource } from './support.ts';
 
 const egressTo = (cidr: string): object[] => [{ to: [{ ipBlock: { cidr } }], ports: [{ port: 443 }] }];
 const documented = (heading: string): object => parse(blocksOf('kubernetes', heading, 'yaml')[0]!) as object;

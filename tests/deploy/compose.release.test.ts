@@ -3,10 +3,10 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { createNetwork } from './network.js';
-import { canRunPods, Pods, type Pod } from './pods.js';
-import { blocksOf, imageSettings, kill, PATIENTLY, readSource, run } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { createNetwork } from './network.ts';
+import { canRunPods, Pods, type Pod } from './pods.ts';
+import { blocksOf, imageSettings, kill, PATIENTLY, readSource, run } from './support.ts';
 
 interface Service {
   readonly hostname: string;

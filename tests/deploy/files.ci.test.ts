@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { loadOptions } from '@zkl/server';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { checkVariables } from '../../packages/server/src/options/environment.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { find, parseManifests, type Manifest } from './manifests.js';
-import { mistakesIn } from './schema-mistakes.js';
-import { blocksOf, imageSettings, readSource, ROOT, run } from './support.js';
+import { checkVariables } from '../../packages/server/src/options/environment.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { find, parseManifests, type Manifest } from './manifests.ts';
+import { mistakesIn } from './schema-mistakes.ts';
+import { blocksOf, imageSettings, readSource, ROOT, run } from './support.ts';
 
 const MANIFESTS = ['cluster/servers', 'cluster/backup', 'restore/job'].map((name) => `deploy/kubernetes/${name}.yaml`);
 const objects = MANIFESTS.map(readSource).flatMap(parseManifests);

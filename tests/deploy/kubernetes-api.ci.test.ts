@@ -1,10 +1,10 @@
 /** Tests how the preStop hook reads its StatefulSet, with the Role of the manifests. */
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { AccessDenied, apiOfPod, readOrdinals } from '../../packages/cli/src/kubernetes/kubernetes-api.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startApiStandIn, type ApiStandIn } from './api-stand-in.js';
-import { find, parseManifests } from './manifests.js';
-import { readSource } from './support.js';
+import { AccessDenied, apiOfPod, readOrdinals } from '../../packages/cli/src/kubernetes/kubernetes-api.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startApiStandIn, type ApiStandIn } from './api-stand-in.ts';
+import { find, parseManifests } from './manifests.ts';
+import { readSource } from './support.ts';
 
 const cleanup = new Cleanup();
 const objects = parseManifests(readSource('deploy/kubernetes/cluster/servers.yaml'));

@@ -2,12 +2,12 @@
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { apiOfPod, type KubernetesApi } from '../../packages/cli/src/kubernetes/kubernetes-api.js';
-import { newAuthority } from '../../packages/cli/src/kubernetes/secrets/issue-credentials.js';
-import { reconcileSecrets, type SecretsOptions } from '../../packages/cli/src/kubernetes/secrets/reconcile-secrets.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startApiStandIn } from './api-stand-in.js';
-import { SecretStore } from './secret-store.js';
+import { apiOfPod, type KubernetesApi } from '../../packages/cli/src/kubernetes/kubernetes-api.ts';
+import { newAuthority } from '../../packages/cli/src/kubernetes/secrets/issue-credentials.ts';
+import { reconcileSecrets, type SecretsOptions } from '../../packages/cli/src/kubernetes/secrets/reconcile-secrets.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startApiStandIn } from './api-stand-in.ts';
+import { SecretStore } from './secret-store.ts';
 
 const [SERVERS, AUTHORITY, POLICY] = ['secrets/zkl', 'secrets/zkl-authority', 'configmaps/zkl-policy'];
 const CREDENTIALS = ['ca.pem', 'peer.secret', 'ops.token', 'backup.token'];

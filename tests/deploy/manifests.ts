@@ -13,7 +13,7 @@ import type {
   IServiceAccount,
 } from 'kubernetes-models/v1';
 import { parseAllDocuments } from 'yaml';
-import { ROOT, run } from './support.js';
+import { ROOT, run } from './support.ts';
 
 export type Manifest =
   | IConfigMap

@@ -1,6 +1,6 @@
-import type { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { run, start } from './support.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { run, start } from './support.ts';
 
 export interface Host {
   readonly address: string;

@@ -2,13 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { imageSettings, readSource } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { imageSettings, readSource } from './support.ts';
 
 async function flagsOn(cores: number): Promise<readonly string[]> {
   vi.resetModules();
   vi.doMock('node:os', () => ({ availableParallelism: () => cores }));
-  return (await import('../../packages/server/src/base/process/nodejs-flags.js')).SERVER_NODE_FLAGS;
+  return (await import('../../packages/server/src/base/process/nodejs-flags.ts')).SERVER_NODE_FLAGS;
 }
 
 it("only a small machine sizes V8's thread pool by its cores", async () => {

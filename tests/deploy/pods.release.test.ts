@@ -2,13 +2,13 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startApiStandIn, type ApiStandIn } from './api-stand-in.js';
-import { find, kustomize, type Manifest } from './manifests.js';
-import { createNetwork } from './network.js';
-import type { Namespace } from './pod-inputs.js';
-import { canRunPods, Pods, type Pod } from './pods.js';
-import { blocksOf, outputOf, PATIENTLY, report, ROOT, run, succeeds } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startApiStandIn, type ApiStandIn } from './api-stand-in.ts';
+import { find, kustomize, type Manifest } from './manifests.ts';
+import { createNetwork } from './network.ts';
+import type { Namespace } from './pod-inputs.ts';
+import { canRunPods, Pods, type Pod } from './pods.ts';
+import { blocksOf, outputOf, PATIENTLY, report, ROOT, run, succeeds } from './support.ts';
 
 const cleanup = new Cleanup();
 const objects: Manifest[] = [];

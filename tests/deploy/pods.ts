@@ -6,11 +6,11 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { IContainer, IPodSpec, IVolume } from 'kubernetes-models/v1';
-import type { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { BRIDGE_ADDRESS, UNSHARE, type Network } from './network.js';
-import { environmentOf, expand, filesOf, missing, type Data, type Namespace } from './pod-inputs.js';
-import { childOf, imageSettings, kill, outputOf, ROOT, start, succeeds, type Started } from './support.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { BRIDGE_ADDRESS, UNSHARE, type Network } from './network.ts';
+import { environmentOf, expand, filesOf, missing, type Data, type Namespace } from './pod-inputs.ts';
+import { childOf, imageSettings, kill, outputOf, ROOT, start, succeeds, type Started } from './support.ts';
 
 export const canRunPods = (): boolean =>
   succeeds(

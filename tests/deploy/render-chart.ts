@@ -1,8 +1,8 @@
 /** Runs Helm on the chart, without a cluster. */
 import { join } from 'node:path';
 import type { IPodSpec } from 'kubernetes-models/v1';
-import { parseManifests, type Manifest } from './manifests.js';
-import { outputOf, ROOT, start, succeeds } from './support.js';
+import { parseManifests, type Manifest } from './manifests.ts';
+import { outputOf, ROOT, start, succeeds } from './support.ts';
 
 export const CHART = join(ROOT, 'deploy/helm/zkl');
 

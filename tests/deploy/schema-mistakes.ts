@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import ts from 'typescript';
-import type { Manifest } from './manifests.js';
-import { ROOT } from './support.js';
+import type { Manifest } from './manifests.ts';
+import { ROOT } from './support.ts';
 
 /** Type-checks the manifests as literals, because the models' validators accept unknown keys. */
 export function mistakesIn(manifests: readonly Manifest[]): string[] {

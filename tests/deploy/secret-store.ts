@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
-import type { StoredObject } from '../../packages/cli/src/kubernetes/secrets/secrets-api.js';
+import type { StoredObject } from '../../packages/cli/src/kubernetes/secrets/secrets-api.ts';
 
 type Reply = readonly [status: number, body: unknown];
 

@@ -4,12 +4,12 @@ import { createServer } from 'node:http';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { endBootstrap } from '../../packages/cli/src/kubernetes/record-bootstrap-done.js';
-import { apiOfPod, WRITE_SILENCE_MAX_MS } from '../../packages/cli/src/kubernetes/kubernetes-api.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startApiStandIn, type ApiStandIn } from './api-stand-in.js';
-import { find, parseManifests, type Manifest } from './manifests.js';
-import { readSource, run } from './support.js';
+import { endBootstrap } from '../../packages/cli/src/kubernetes/record-bootstrap-done.ts';
+import { apiOfPod, WRITE_SILENCE_MAX_MS } from '../../packages/cli/src/kubernetes/kubernetes-api.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startApiStandIn, type ApiStandIn } from './api-stand-in.ts';
+import { find, parseManifests, type Manifest } from './manifests.ts';
+import { readSource, run } from './support.ts';
 
 const cleanup = new Cleanup();
 const manifests = parseManifests(readSource('deploy/kubernetes/cluster/servers.yaml'));

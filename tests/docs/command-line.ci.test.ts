@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { FENCING_TOKEN_VARIABLE } from '../../packages/cli/src/commands/locks/run-fenced.js';
-import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from '../../packages/cli/src/completion/candidate.js';
-import { wrap } from '../../packages/cli/src/output/wrap.js';
-import { ACCESS_FILES } from '../../packages/cli/src/framework/credentials.js';
-import { usageOf } from '../../packages/cli/src/framework/help-command.js';
-import type { CommandSpec } from '../../packages/cli/src/framework/command.js';
-import { commandTable } from '../../packages/cli/src/commands/command-table.js';
+import { FENCING_TOKEN_VARIABLE } from '../../packages/cli/src/commands/locks/run-fenced.ts';
+import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from '../../packages/cli/src/completion/candidate.ts';
+import { wrap } from '../../packages/cli/src/output/wrap.ts';
+import { ACCESS_FILES } from '../../packages/cli/src/framework/credentials.ts';
+import { usageOf } from '../../packages/cli/src/framework/help-command.ts';
+import type { CommandSpec } from '../../packages/cli/src/framework/command.ts';
+import { commandTable } from '../../packages/cli/src/commands/command-table.ts';
 
 /** Text of pages wraps there. */
 const COLUMNS = 100;

@@ -1,9 +1,9 @@
 // Runs the transactions and migrations of docs/locks.md on PostgreSQL, in processes that freeze.
 import { describe, expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { openDatabase, postgresBin } from '../support/postgres.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { openDatabase, postgresBin } from '../support/postgres.ts';
 
 const page = await readPage('docs/locks.md');
 const GUARDS = /`(guards \(.*?)`/.exec(page)![1]!;

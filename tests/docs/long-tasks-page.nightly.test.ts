@@ -2,8 +2,8 @@
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Project, readPage, ROOT } from '../cli/manual/follow-page.js';
-import { Cleanup } from '../support/cleanup.js';
+import { Project, readPage, ROOT } from '../cli/manual/follow-page.ts';
+import { Cleanup } from '../support/cleanup.ts';
 
 test('a run is replaced, finishes in a deploy, and is resumed after a crash', async () => {
   await using cleanup = new Cleanup();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { blocksOf, readPage } from '../cli/manual/follow-page.js';
+import { blocksOf, readPage } from '../cli/manual/follow-page.ts';
 
 const withoutIndent = (code: string): string => code.replaceAll(/^ +/gm, '');
 

@@ -11,7 +11,7 @@ import { ZklModule } from '@zkl/nestjs';
 import { startTestCluster } from '@zkl/testing';
 import ts from 'typescript';
 import { afterAll, expect, test } from 'vitest';
-import { until } from '../support/until.js';
+import { until } from '../support/until.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const page = await readFile(join(root, 'packages/nestjs/README.md'), 'utf8');

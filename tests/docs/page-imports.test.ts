@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { publicPackages } from '../../tools/packages.js';
-import { findFiles } from '../../tools/testing/tiers.js';
-import { libraryEntries, nameInOne, sourcesOf, userName } from '../../tools/one-package/entries.js';
+import { publicPackages } from '../../tools/packages.ts';
+import { findFiles } from '../../tools/testing/tiers.ts';
+import { libraryEntries, nameInOne, sourcesOf, userName } from '../../tools/one-package/entries.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const packages = publicPackages(root);

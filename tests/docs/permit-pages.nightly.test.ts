@@ -5,11 +5,11 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { scheduleEach, Schedules } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { openDatabase, postgresBin } from '../support/postgres.js';
-import { until } from '../support/until.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { openDatabase, postgresBin } from '../support/postgres.ts';
+import { until } from '../support/until.ts';
 
 const INSTANCES = ['a', 'b', 'c'];
 

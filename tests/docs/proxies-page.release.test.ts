@@ -6,12 +6,12 @@ import { connect } from 'node:http2';
 import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, withLock, type Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nginxPath, startNginxWith } from '../browser/nginx.js';
-import { blocksOf, readPage } from '../cli/manual/follow-page.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startCluster, type Cluster } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { eventually, PATIENCE_MS, until } from '../support/until.js';
+import { nginxPath, startNginxWith } from '../browser/nginx.ts';
+import { blocksOf, readPage } from '../cli/manual/follow-page.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startCluster, type Cluster } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { eventually, PATIENCE_MS, until } from '../support/until.ts';
 
 const page = await readPage('docs/operating/proxies.md');
 const GRPC = blocksOf(page).find(({ text }) => text.includes('grpc_pass'))!.text;

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { metricsPage } from '../../packages/server/src/testing/reference/metrics-page.js';
-import { errorsPage, optionsPage } from '../../packages/server/src/testing/reference/reference-pages.js';
+import { metricsPage } from '../../packages/server/src/testing/reference/metrics-page.ts';
+import { errorsPage, optionsPage } from '../../packages/server/src/testing/reference/reference-pages.ts';
 
 const docs = (name: string): string => fileURLToPath(new URL(`../../docs/reference/${name}`, import.meta.url));
 

@@ -1,10 +1,10 @@
 // Runs the handler of docs/locks.md in a process that freezes, as a serverless host makes it.
 import { lockHolder, withLock } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
 
 const page = await readPage('docs/locks.md');
 const LOCK = '/locks/orders/7';

@@ -1,10 +1,10 @@
 /** Runs the worker of docs/shutdown.md as a real process, and sends it real signals. */
 import { withLock } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
 
 const FETCH = `const fetch = () => {
   console.log('fetching');

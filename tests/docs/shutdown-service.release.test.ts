@@ -3,11 +3,11 @@ import { Agent, get } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { ServiceDirectory } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { blocksOf, Project, readPage } from '../cli/manual/follow-page.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { blocksOf, Project, readPage } from '../cli/manual/follow-page.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 /** A request and a task that end only after the signal, and the task only after the server. */
 const WORK = `

@@ -2,8 +2,8 @@ import { readdirSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { collectPages, pathOnSite } from '../../tools/site/collect-pages.js';
-import { readSidebar, type SidebarItem } from '../../tools/site/sidebar.js';
+import { collectPages, pathOnSite } from '../../tools/site/collect-pages.ts';
+import { readSidebar, type SidebarItem } from '../../tools/site/sidebar.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 

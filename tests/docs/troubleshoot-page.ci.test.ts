@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
-import { EXIT_CODES } from '../../packages/server/src/base/errors/server-error.js';
+import { EXIT_CODES } from '../../packages/server/src/base/errors/server-error.ts';
 
 const LEVELS = ['warn', 'error', 'fatal'];
 const sources = new URL('../../packages/server/src/', import.meta.url);

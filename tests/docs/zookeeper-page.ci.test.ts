@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { ServerOptionsInput } from '@zkl/server';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { resolveOptions } from '../../packages/server/src/options/resolve-options.js';
+import { resolveOptions } from '../../packages/server/src/options/resolve-options.ts';
 
 const page = readFileSync(new URL('../../docs/from-zookeeper.md', import.meta.url), 'utf8');
 const [configuration] = /^# zkl\.yaml\n.*?(?=^```)/ms.exec(page)!;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import type { Cleanup } from '../support/cleanup.js';
+import type { Cleanup } from '../support/cleanup.ts';
 
 /** An order holds its lock this long, so that concurrent orders wait for it. */
 const ORDER_MS = 100;

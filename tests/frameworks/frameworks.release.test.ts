@@ -7,14 +7,14 @@
 // The manual's programs in real frameworks, with zkl installed from its tarballs.
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { runProgram } from '../../tools/run-program.js';
-import { Cleanup } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { FRAMEWORKS } from './frameworks.js';
-import { createProject, packClients } from './install.js';
-import { COMPILE_MS, type Instance } from './instance.js';
-import { environmentWithoutCluster, openScene, save } from './scene.js';
+import { runProgram } from '../../tools/run-program.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { FRAMEWORKS } from './frameworks.ts';
+import { createProject, packClients } from './install.ts';
+import { COMPILE_MS, type Instance } from './instance.ts';
+import { environmentWithoutCluster, openScene, save } from './scene.ts';
 
 const SAVES = 20;
 const CALLERS = 4;

@@ -1,7 +1,7 @@
 /** How each framework is installed, built and started. Commands are arguments of Node.js. */
 import { basename } from 'node:path';
-import { guideFiles, nestFiles, type Files } from './sources.js';
-import { bundledProject, compiledProject, TYPE_CHECK, TYPESCRIPT } from './typescript.js';
+import { guideFiles, nestFiles, type Files } from './sources.ts';
+import { bundledProject, compiledProject, TYPE_CHECK, TYPESCRIPT } from './typescript.ts';
 
 export interface Framework {
   readonly name: string;

@@ -4,10 +4,10 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { packAll } from '../../tools/packages.js';
-import { runProgram } from '../../tools/run-program.js';
-import { ROOT } from '../cli/manual/follow-page.js';
-import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
+import { packAll } from '../../tools/packages.ts';
+import { runProgram } from '../../tools/run-program.ts';
+import { ROOT } from '../cli/manual/follow-page.ts';
+import { temporaryDirectory, type Cleanup } from '../support/cleanup.ts';
 
 const CACHE = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'zkl', 'frameworks');
 const INSTALL = ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--no-package-lock', '--no-update-notifier'];

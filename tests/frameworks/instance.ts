@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
 
 /** A framework may compile before it responds, which takes minutes on a busy machine. */
 export const COMPILE_MS = 600_000;

@@ -3,14 +3,14 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createClient, Schedules } from '@zkl/client-sdk';
 import { onTestFailed } from 'vitest';
-import { runProgram } from '../../tools/run-program.js';
-import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { NEVER_MS, until } from '../support/until.js';
-import { Backend } from './backend.js';
-import { OFFLINE_ENVIRONMENT, type Framework } from './frameworks.js';
-import { Instance } from './instance.js';
+import { runProgram } from '../../tools/run-program.ts';
+import { temporaryDirectory, type Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { NEVER_MS, until } from '../support/until.ts';
+import { Backend } from './backend.ts';
+import { OFFLINE_ENVIRONMENT, type Framework } from './frameworks.ts';
+import { Instance } from './instance.ts';
 
 /** Writes only the files that differ, so that a watcher sees what an editor would cause. */
 export async function save(project: string, framework: Framework, version: number): Promise<void> {

@@ -2,7 +2,7 @@
  * The applications' files: the manual's code blocks, with additions that report to the test's
  * backend. Each file is a function of a version, which a save increments.
  */
-import { blocksOf, readPage } from '../cli/manual/follow-page.js';
+import { blocksOf, readPage } from '../cli/manual/follow-page.ts';
 
 export type Files = Readonly<Record<string, string>>;
 

@@ -1,6 +1,6 @@
 /** Makes strict TypeScript projects of the applications' files. */
 import ts from 'typescript';
-import type { Files } from './sources.js';
+import type { Files } from './sources.ts';
 
 export const TYPESCRIPT = { '@types/node': '26.6.13', typescript: '6.0.3' };
 export const TYPE_CHECK = ['../node_modules/typescript/bin/tsc'];

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { allTargets } from './all-targets.js';
+import { allTargets } from './all-targets.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 

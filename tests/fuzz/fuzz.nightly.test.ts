@@ -1,7 +1,7 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { afterAll, describe, expect, it } from 'vitest';
-import { allTargets } from './all-targets.js';
-import { fuzz } from './engine/fuzz.js';
+import { allTargets } from './all-targets.ts';
+import { fuzz } from './engine/fuzz.ts';
 
 const base = firstSeed();
 /** The most seeds to try until a target's inputs have at least two different outcomes. */

@@ -3,7 +3,7 @@
  * timers.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { attacks } from './attacks.js';
+import { attacks } from './attacks.ts';
 
 /** The message that starts an attack. When the attack ends, the process replies with its count. */
 export interface AttackOrder {

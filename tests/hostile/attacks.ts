@@ -2,8 +2,8 @@ import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.js';
-import * as h2 from './http2-frames.js';
+import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.ts';
+import * as h2 from './http2-frames.ts';
 
 /** Attacks a port on loopback until the signal aborts. Resolves with the number of repetitions. */
 export type Attack = (port: number, signal: AbortSignal, scale: number) => Promise<number>;

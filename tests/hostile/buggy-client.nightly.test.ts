@@ -2,11 +2,11 @@
 // and a second caller that takes and releases a lock all the while.
 import { createClient, withLock, type Client } from '@zkl/client-sdk';
 import { expect, it, vi } from 'vitest';
-import { fileWith, POLICY, tokenOf } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { LARGE, LEAKS } from './leaks.js';
+import { fileWith, POLICY, tokenOf } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { LARGE, LEAKS } from './leaks.ts';
 
 const SESSIONS_MAX = 300;
 /** One of each kind. `leaks.nightly.test.ts` has every protocol. */

@@ -6,11 +6,11 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { createClient } from '@connectrpc/connect';
 import { Consistency, MultiReadRequestSchema, RegisterService } from '@zkl/protocol';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { fileWith, POLICY, tokenOf, transportOf } from '../auth/support.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { NODE_ARGS, ServerProcess } from '../support/server-process.js';
-import { until } from '../support/until.js';
-import * as h2 from './http2-frames.js';
+import { fileWith, POLICY, tokenOf, transportOf } from '../auth/support.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { NODE_ARGS, ServerProcess } from '../support/server-process.ts';
+import { until } from '../support/until.ts';
+import * as h2 from './http2-frames.ts';
 
 const HEAP_FLAG = '--max-old-space-size=128';
 

@@ -6,11 +6,11 @@ import { Consistency, ZnodeService } from '@zkl/protocol';
 import { ZXID_ZERO } from '@zkl/wire';
 import { requests as r, type RawClient } from '@zkl/zookeeper/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { exchange, fileWith, POLICY, tokenOf, transportOf, WAYS } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { NEVER_MS } from '../support/until.js';
-import { CONNECT_GRANT } from '../zookeeper/guarded.js';
-import { openSession, startZklServer } from '../zookeeper/harness.js';
+import { exchange, fileWith, POLICY, tokenOf, transportOf, WAYS } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { NEVER_MS } from '../support/until.ts';
+import { CONNECT_GRANT } from '../zookeeper/guarded.ts';
+import { openSession, startZklServer } from '../zookeeper/harness.ts';
 
 const CHILDREN = 100_000;
 const COUNTS = 40;

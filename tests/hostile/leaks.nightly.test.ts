@@ -2,11 +2,11 @@
 // keeps another caller from its lock.
 import { createClient, withLock } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
-import { fileWith, POLICY, tokenOf } from '../auth/support.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { NODE_ARGS, ServerProcess } from '../support/server-process.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { LARGE, LEAKS } from './leaks.js';
+import { fileWith, POLICY, tokenOf } from '../auth/support.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { NODE_ARGS, ServerProcess } from '../support/server-process.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { LARGE, LEAKS } from './leaks.ts';
 
 it.each(LEAKS)('a server limits leaked %s, and serves another caller', async (_name, limit, leak) => {
   await using cleanup = new Cleanup();

@@ -5,11 +5,11 @@ import { create, toBinary, toJsonString, type DescMethod, type MessageInitShape 
 import { AuthService, Consistency, SessionService, WatchScope, WatchService, ZnodeService } from '@zkl/protocol';
 import { appendOperation, ByteWriter, CALL_MAGIC, encodeCallStart, ZXID_ZERO } from '@zkl/wire';
 import { requests as r } from '@zkl/zookeeper/testing';
-import { tokenOf } from '../auth/support.js';
-import { messageFrame, pathOf } from '../server/raw-client.js';
-import type { Cleanup } from '../support/cleanup.js';
-import { openSession } from '../zookeeper/harness.js';
-import { message } from './http2-frames.js';
+import { tokenOf } from '../auth/support.ts';
+import { messageFrame, pathOf } from '../server/raw-client.ts';
+import type { Cleanup } from '../support/cleanup.ts';
+import { openSession } from '../zookeeper/harness.ts';
+import { message } from './http2-frames.ts';
 
 /** The tests store a value of 1 MB here. */
 export const LARGE = '/top/app/large';

@@ -6,11 +6,11 @@ import { SessionService, ZnodeService } from '@zkl/protocol';
 import { requests as r } from '@zkl/zookeeper/testing';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { codeOf, fileWith, POLICY, tokenOf, transportOf, WAYS } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { CONNECT_GRANT } from '../zookeeper/guarded.js';
-import { openSession, startZklServer } from '../zookeeper/harness.js';
+import { codeOf, fileWith, POLICY, tokenOf, transportOf, WAYS } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { CONNECT_GRANT } from '../zookeeper/guarded.ts';
+import { openSession, startZklServer } from '../zookeeper/harness.ts';
 
 const RETRIES = 20;
 const cleanup = new Cleanup();

@@ -6,9 +6,9 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { createClient } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { END_HEADERS, frame, grpcHeaders, HEADERS, OPENING, PING, RST_STREAM } from './http2-frames.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { END_HEADERS, frame, grpcHeaders, HEADERS, OPENING, PING, RST_STREAM } from './http2-frames.ts';
 
 const CANCEL = 8;
 const INTERNAL_ERROR = 2;

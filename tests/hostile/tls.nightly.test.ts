@@ -6,10 +6,10 @@ import { connect as connectTls } from 'node:tls';
 import { createClient } from '@zkl/client-sdk';
 import { sample } from '@zkl/dev-tools/sample';
 import { afterAll, afterEach, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { planCluster } from '../support/cluster.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { answerTo, GET_METRICS, handshake, newAuthority, outcomeOf } from '../tls/support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { planCluster } from '../support/cluster.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { answerTo, GET_METRICS, handshake, newAuthority, outcomeOf } from '../tls/support.ts';
 
 // The servers run in this process, so an unhandled error fails the run.
 const cleanup = new Cleanup();

@@ -1,9 +1,9 @@
 // Tests ZooKeeper clients that tie up a server's memory. Another client must still be served.
 import { JuteWriter, requests as r } from '@zkl/zookeeper/testing';
 import { afterEach, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { openSession, sendWord, startZklServer } from '../zookeeper/harness.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { openSession, sendWord, startZklServer } from '../zookeeper/harness.ts';
 
 const MIB = 1_048_576;
 let cleanup = new Cleanup();

@@ -2,9 +2,9 @@ import { LESSONS } from '@zkl/lab/texts/lessons';
 import { demonstrationOf, MISTAKES } from '@zkl/lab/texts/bug-descriptions';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { buildPage } from '../../tools/lab/build-page.js';
-import { chromiumPath, launchChromium } from '../browser/browser.js';
-import { serveFiles } from './support.js';
+import { buildPage } from '../../tools/lab/build-page.ts';
+import { chromiumPath, launchChromium } from '../browser/browser.ts';
+import { serveFiles } from './support.ts';
 
 const UNCHECKED = 'Checks are off';
 

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { LESSONS } from '@zkl/lab/texts/lessons';
 import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { referenceOf } from '../../packages/course/src/sample-answers.js';
-import { EXERCISES } from '../../packages/course/src/exercises.js';
-import { WorkDirectory } from '../../packages/course/src/work-directory.js';
-import { chromiumPath, launchChromium } from '../browser/browser.js';
-import { hashesInPage } from './support.js';
+import { referenceOf } from '../../packages/course/src/sample-answers.ts';
+import { EXERCISES } from '../../packages/course/src/exercises.ts';
+import { WorkDirectory } from '../../packages/course/src/work-directory.ts';
+import { chromiumPath, launchChromium } from '../browser/browser.ts';
+import { hashesInPage } from './support.ts';
 
 const PATIENCE = { timeout: 120_000 };
 

@@ -1,11 +1,11 @@
 // Servers join, leave and replace each other, with real sockets and data directories.
 import { describe, expect, it } from 'vitest';
-import { connectTo, detailOf } from '../server/clients.js';
-import { StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { ChangingCluster } from './changing-cluster.js';
+import { connectTo, detailOf } from '../server/clients.ts';
+import { StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { ChangingCluster } from './changing-cluster.ts';
 
 describe('a cluster whose members change', () => {
   it('a cluster grows from 1 to 3 to 5 servers and shrinks to 3, and loses no write', async () => {

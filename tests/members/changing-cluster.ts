@@ -2,11 +2,11 @@
 import { createClient } from '@connectrpc/connect';
 import { ClusterService, MemberRole } from '@zkl/protocol';
 import type { ZklServer } from '@zkl/server';
-import { connectTo } from '../server/clients.js';
-import type { Cleanup } from '../support/cleanup.js';
-import { planCluster, type Cluster, type TestServerOptions } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { connectTo } from '../server/clients.ts';
+import type { Cleanup } from '../support/cleanup.ts';
+import { planCluster, type Cluster, type TestServerOptions } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 export const PEER_SECRET = 'the secret of all servers';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { temporaryFolder } from '../cli/run-zkl.js';
-import { typeIntoShell } from '../cli/type-into-shell.js';
+import { temporaryFolder } from '../cli/run-zkl.ts';
+import { typeIntoShell } from '../cli/type-into-shell.ts';
 
 test('a shell grows a local cluster, moves its leader and shrinks it, and keeps its session', async () => {
   await using folder = await temporaryFolder();

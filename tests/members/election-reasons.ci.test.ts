@@ -1,9 +1,9 @@
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import type { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { ChangingCluster } from './changing-cluster.js';
+import { Cleanup } from '../support/cleanup.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { ChangingCluster } from './changing-cluster.ts';
 
 /** A busy machine must not cause an election of its own. */
 const timing = { heartbeatMs: 500, electionTimeoutMs: 5_000 };

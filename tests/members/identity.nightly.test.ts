@@ -2,11 +2,11 @@
 import { cp, rm, writeFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { newAuthority } from '../tls/support.js';
-import { ChangingCluster } from './changing-cluster.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { newAuthority } from '../tls/support.ts';
+import { ChangingCluster } from './changing-cluster.ts';
 
 /** A cluster that has grown from one server to three, with a znode `/kept`. */
 async function grown(

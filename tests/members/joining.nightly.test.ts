@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { planCluster } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
-import { ChangingCluster, PEER_SECRET } from './changing-cluster.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { planCluster } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
+import { ChangingCluster, PEER_SECRET } from './changing-cluster.ts';
 
 const statusOf = (url: string): Promise<number | undefined> =>
   fetch(url).then(

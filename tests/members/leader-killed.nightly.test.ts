@@ -9,12 +9,12 @@ import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { sample } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { membersOf } from '../support/ports.js';
-import { NODE_ARGS, ServerProcess } from '../support/server-process.js';
-import { eventually, PATIENCE_MS, until } from '../support/until.js';
-import { Clients } from '../upgrade/clients.js';
-import { leadersList, untilMembers } from './member-list.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { membersOf } from '../support/ports.ts';
+import { NODE_ARGS, ServerProcess } from '../support/server-process.ts';
+import { eventually, PATIENCE_MS, until } from '../support/until.ts';
+import { Clients } from '../upgrade/clients.ts';
+import { leadersList, untilMembers } from './member-list.ts';
 
 const KILLS = sample(4);
 const SIZE = 5;

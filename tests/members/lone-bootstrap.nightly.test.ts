@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { ChangingCluster } from './changing-cluster.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { ChangingCluster } from './changing-cluster.ts';
 
 test('the first server of a grown cluster exits if it gets the members after an empty start without "existing"', async () => {
   await using cleanup = new Cleanup();

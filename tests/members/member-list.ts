@@ -1,5 +1,5 @@
 import { isZklError, type Client, type ClusterMembers } from '@zkl/client-sdk';
-import { until } from '../support/until.js';
+import { until } from '../support/until.ts';
 
 /** The member list as the leader reports it; undefined while no leader does. */
 export async function leadersList({ cluster }: Client): Promise<ClusterMembers | undefined> {

@@ -1,11 +1,11 @@
 // Tests the membership changes that the cluster must refuse, and its error messages.
 import { LevelPlan } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { detailOf, serverDeadline } from '../server/clients.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { ChangingCluster, PEER_SECRET } from './changing-cluster.js';
+import { detailOf, serverDeadline } from '../server/clients.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { ChangingCluster, PEER_SECRET } from './changing-cluster.ts';
 
 it('no server can join a cluster that has no peer secret, or a different one', async () => {
   await using cleanup = new Cleanup();

@@ -4,12 +4,12 @@ import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { zklServer } from '../support/server-process.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { Clients } from '../upgrade/clients.js';
-import { untilMembers } from './member-list.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { zklServer } from '../support/server-process.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { Clients } from '../upgrade/clients.ts';
+import { untilMembers } from './member-list.ts';
 
 const WRITES_PER_SECOND = 200;
 const POLICY = `callers:

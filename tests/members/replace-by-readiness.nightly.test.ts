@@ -2,13 +2,13 @@ import { createClient, withLock } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { sample } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { freePort, membersOf } from '../support/ports.js';
-import { zklServer, type ServerProcess } from '../support/server-process.js';
-import { until } from '../support/until.js';
-import { Clients } from '../upgrade/clients.js';
-import { PEER_SECRET } from './changing-cluster.js';
-import { leadersList } from './member-list.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { freePort, membersOf } from '../support/ports.ts';
+import { zklServer, type ServerProcess } from '../support/server-process.ts';
+import { until } from '../support/until.ts';
+import { Clients } from '../upgrade/clients.ts';
+import { PEER_SECRET } from './changing-cluster.ts';
+import { leadersList } from './member-list.ts';
 
 const WRITES_PER_SECOND = 100;
 

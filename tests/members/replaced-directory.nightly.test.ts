@@ -1,9 +1,9 @@
 import { rename } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster, type Cluster } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster, type Cluster } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 /**
  * Starts three servers, of which the third has a new data directory. Its old one is `path('old')`.

@@ -2,7 +2,7 @@ import { cp, readdir } from 'node:fs/promises';
 import { openProcessCluster, startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { createClient } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { temporaryFolder, zkl } from '../cli/run-zkl.js';
+import { temporaryFolder, zkl } from '../cli/run-zkl.ts';
 
 const TIMEOUT_MS = 300_000;
 

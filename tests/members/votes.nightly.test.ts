@@ -1,10 +1,10 @@
 // Tests that votes move between servers as they start and stop, without an operator's command.
 import { expect, it } from 'vitest';
-import { connectTo } from '../server/clients.js';
-import { StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { ChangingCluster } from './changing-cluster.js';
+import { connectTo } from '../server/clients.ts';
+import { StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { ChangingCluster } from './changing-cluster.ts';
 
 const PROBED = { adminAddress: '127.0.0.1:0' };
 

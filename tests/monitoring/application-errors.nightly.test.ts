@@ -8,9 +8,9 @@ import { createClient, schedule, Schedules, ZklError, type ClientOptions } from 
 import axios from 'axios';
 import { pino } from 'pino';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { recordedTelemetry } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { recordedTelemetry } from './support.ts';
 
 const MARKER = 'secret-marker';
 const cleanup = new Cleanup();

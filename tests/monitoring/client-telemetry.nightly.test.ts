@@ -5,10 +5,10 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { createClient as createWebClient } from '@zkl/client-sdk/web/telemetry';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster, startServer } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { METHODS, recordedTelemetry, throwingAt } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster, startServer } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { METHODS, recordedTelemetry, throwingAt } from './support.ts';
 
 // Registers the context manager, through which a tracer finds the active span.
 context.setGlobalContextManager(new AsyncLocalStorageContextManager());

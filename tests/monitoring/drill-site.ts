@@ -5,13 +5,13 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import type { Problem } from '@zkl/console/internal/problems';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { expect } from 'vitest';
-import { zkl, type Run } from '../cli/run-zkl.js';
-import { faultSpecFileOf, type FaultSpec } from '../robustness/injection/fault-spec.js';
-import type { OwnNetwork } from '../start/own-network.js';
-import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { endOf, NODE_ARGS, ServerProcess } from '../support/server-process.js';
-import { PATIENCE_MS } from '../support/until.js';
+import { zkl, type Run } from '../cli/run-zkl.ts';
+import { faultSpecFileOf, type FaultSpec } from '../robustness/injection/fault-spec.ts';
+import type { OwnNetwork } from '../start/own-network.ts';
+import { temporaryDirectory, type Cleanup } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { endOf, NODE_ARGS, ServerProcess } from '../support/server-process.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 /** The result of `zkl status --check --json`. */
 export interface Check {

@@ -1,10 +1,10 @@
 // Causes each problem on real servers, and does what `zkl status` advises.
 import { PROBLEMS, type ProblemName } from '@zkl/console/internal/problems';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { DrillSite, OF_HOST } from './drill-site.js';
-import { DRILLS, OBSTACLES } from './drills.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { DrillSite, OF_HOST } from './drill-site.ts';
+import { DRILLS, OBSTACLES } from './drills.ts';
 
 /** Files are reloaded every 10 s, and a deadlock or a lag must have lasted as long. */
 const NAMED_WITHIN_MS = 20_000;

@@ -7,16 +7,16 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { Schedules } from '@zkl/client-sdk/recipes/schedule';
 import type { ServerDependencies } from '@zkl/server/testing';
 import { expect } from 'vitest';
-import { fileWith, POLICY, tokenOf } from '../auth/support.js';
-import { zkl } from '../cli/run-zkl.js';
-import { OwnNetwork, stop, whyNoNetwork } from '../start/own-network.js';
-import { temporaryDirectory } from '../support/cleanup.js';
-import { planCluster } from '../support/cluster.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { NODE_ARGS } from '../support/server-process.js';
-import { RARELY, storeJob } from '../support/stored-job.js';
-import { until } from '../support/until.js';
-import type { DrillSite } from './drill-site.js';
+import { fileWith, POLICY, tokenOf } from '../auth/support.ts';
+import { zkl } from '../cli/run-zkl.ts';
+import { OwnNetwork, stop, whyNoNetwork } from '../start/own-network.ts';
+import { temporaryDirectory } from '../support/cleanup.ts';
+import { planCluster } from '../support/cluster.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { NODE_ARGS } from '../support/server-process.ts';
+import { RARELY, storeJob } from '../support/stored-job.ts';
+import { until } from '../support/until.ts';
+import type { DrillSite } from './drill-site.ts';
 
 /** A problem that has been caused. */
 export interface Incident {

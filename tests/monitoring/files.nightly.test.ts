@@ -6,10 +6,10 @@ import { THRESHOLDS } from '@zkl/client-sdk/internal/facts';
 import { pageOf, PROBLEMS, type ProblemName } from '@zkl/console/internal/problems';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { fileWith } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { scrape, typesOf } from './support.js';
+import { fileWith } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { scrape, typesOf } from './support.ts';
 
 const folder = new URL('../../deploy/monitoring/', import.meta.url);
 const read = (name: string): string => readFileSync(new URL(name, folder), 'utf8');

@@ -1,10 +1,10 @@
 // `zkl status` must stay quiet on a healthy cluster, and pace its restart safely.
 import { withLock, type Client } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
-import { temporaryFolder, zkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { DrillSite, IGNORE_HOST } from './drill-site.js';
+import { temporaryFolder, zkl } from '../cli/run-zkl.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { DrillSite, IGNORE_HOST } from './drill-site.ts';
 
 /** Repeats each step until the returned function is called, which reports how many have run. */
 function keepBusy(cleanup: Cleanup, ...steps: (() => Promise<unknown>)[]): () => Promise<number> {

@@ -1,11 +1,11 @@
 import { createClient, Lock, schedule, Schedules } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
-import { startGuarded, tokenOf, untilRisen } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { RARELY, storeJob } from '../support/stored-job.js';
-import { until } from '../support/until.js';
-import { scrape } from './support.js';
+import { startGuarded, tokenOf, untilRisen } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { RARELY, storeJob } from '../support/stored-job.ts';
+import { until } from '../support/until.ts';
+import { scrape } from './support.ts';
 
 const NONE = { jobs: 0, failed: 0, overdue: 0, noInstance: 0, damaged: 0, disagreement: 0 };
 

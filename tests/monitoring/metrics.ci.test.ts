@@ -4,12 +4,12 @@ import { BackupService } from '@zkl/protocol';
 import { createClient } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startGuarded, STREAM_WAYS, transportOf } from '../auth/support.js';
-import { StreamClient } from '../server/stream-client.js';
-import { Cleanup } from '../support/cleanup.js';
-import { type Cluster, startCluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { scrape, sumOf } from './support.js';
+import { startGuarded, STREAM_WAYS, transportOf } from '../auth/support.ts';
+import { StreamClient } from '../server/stream-client.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { type Cluster, startCluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { scrape, sumOf } from './support.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

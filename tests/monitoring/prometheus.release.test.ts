@@ -5,12 +5,12 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { startZkl, zkl } from '../cli/run-zkl.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { RARELY } from '../support/stored-job.js';
-import { until } from '../support/until.js';
+import { startZkl, zkl } from '../cli/run-zkl.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { RARELY } from '../support/stored-job.ts';
+import { until } from '../support/until.ts';
 
 const hasPrometheus = spawnSync('prometheus', ['--version']).status === 0;
 

@@ -5,16 +5,16 @@ import { createClient, isZklError } from '@zkl/client-sdk';
 import { readDataFacts } from '@zkl/client-sdk/internal/facts';
 import { PROBLEMS } from '@zkl/console/internal/problems';
 import { expect, it, vi } from 'vitest';
-import { WatchLag } from '../../packages/server/src/metrics/watch-lag.js';
-import { PeerQueries } from '../../packages/server/src/peer/peer-queries.js';
-import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.js';
-import { zkl } from '../cli/run-zkl.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { planCluster, startCluster, startServer } from '../support/cluster.js';
-import { freePort } from '../support/ports.js';
-import { storeJob } from '../support/stored-job.js';
-import { until } from '../support/until.js';
-import { scrape } from './support.js';
+import { WatchLag } from '../../packages/server/src/metrics/watch-lag.ts';
+import { PeerQueries } from '../../packages/server/src/peer/peer-queries.ts';
+import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.ts';
+import { zkl } from '../cli/run-zkl.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { planCluster, startCluster, startServer } from '../support/cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { storeJob } from '../support/stored-job.ts';
+import { until } from '../support/until.ts';
+import { scrape } from './support.ts';
 
 /** A server with a policy and the problem ZklClientLimited, whose remedy has a command. */
 async function startWithProblem(cleanup: Cleanup) {

@@ -3,12 +3,12 @@ import { createClient, Lock, Queue } from '@zkl/client-sdk';
 import { readDataFacts } from '@zkl/client-sdk/internal/facts';
 import { PROBLEMS } from '@zkl/console/internal/problems';
 import { expect, it } from 'vitest';
-import { fileWith, startGuarded, tokenOf } from '../auth/support.js';
-import { zkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { zklServer } from '../support/server-process.js';
-import { until } from '../support/until.js';
+import { fileWith, startGuarded, tokenOf } from '../auth/support.ts';
+import { zkl } from '../cli/run-zkl.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { zklServer } from '../support/server-process.ts';
+import { until } from '../support/until.ts';
 
 it('`--check` notes refused credentials, and the longest wait for a lock that the caller may read', async () => {
   await using cleanup = new Cleanup();

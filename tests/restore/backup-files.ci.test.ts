@@ -6,11 +6,11 @@ import { text } from 'node:stream/consumers';
 import type { RestoreReport } from '@zkl/server';
 import { verifyBackup } from '@zkl/server/backup';
 import { expect, it } from 'vitest';
-import { recorded } from '../../packages/server/src/testing/test-backup-frames.js';
-import { startZkl, zkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../support/cleanup.js';
-import { NODE_ARGS } from '../support/server-process.js';
-import { Site } from './support.js';
+import { recorded } from '../../packages/server/src/testing/test-backup-frames.ts';
+import { startZkl, zkl } from '../cli/run-zkl.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { NODE_ARGS } from '../support/server-process.ts';
+import { Site } from './support.ts';
 
 const BACKUP = recorded('zklb');
 

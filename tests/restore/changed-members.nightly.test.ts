@@ -3,11 +3,11 @@ import { backupSource, saveBackup } from '@zkl/client-sdk/backup';
 import { restoreServer } from '@zkl/server';
 import { followCluster, loadBackup, readBackupHead, verifyBackup, type FollowEvent } from '@zkl/server/backup';
 import { describe, it } from 'vitest';
-import { ChangingCluster, PEER_SECRET } from '../members/changing-cluster.js';
-import { Cleanup } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { endOf, zklServer } from '../support/server-process.js';
-import { PATIENCE_MS, until } from '../support/until.js';
+import { ChangingCluster, PEER_SECRET } from '../members/changing-cluster.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { endOf, zklServer } from '../support/server-process.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 describe.concurrent('after a membership change', () => {
   it('continuous backups survive a membership change, and a restore finds the new members', async ({ expect }) => {

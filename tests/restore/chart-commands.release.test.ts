@@ -3,12 +3,12 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { freePorts } from '../support/ports.js';
-import { endOf, zklServer } from '../support/server-process.js';
-import { until } from '../support/until.js';
-import { newAuthority, type Files } from '../tls/support.js';
-import { contentsOf, Site } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { freePorts } from '../support/ports.ts';
+import { endOf, zklServer } from '../support/server-process.ts';
+import { until } from '../support/until.ts';
+import { newAuthority, type Files } from '../tls/support.ts';
+import { contentsOf, Site } from './support.ts';
 
 const SECRET = 'the-peer-secret-of-this-test';
 

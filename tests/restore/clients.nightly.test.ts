@@ -11,9 +11,9 @@ import { TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { describe, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { Site } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { Site } from './support.ts';
 
 describe.concurrent('clients across a restore', () => {
   it('a restore waits until a cut-off lock holder has given up, and later fencing tokens are higher', async ({

@@ -3,11 +3,11 @@ import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { join } from 'node:path';
 import { Lock } from '@zkl/client-sdk';
 import { describe, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { endOf, NODE_ARGS, ServerProcess } from '../support/server-process.js';
-import { until } from '../support/until.js';
-import { newAuthority } from '../tls/support.js';
-import { contentsOf, Site } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { endOf, NODE_ARGS, ServerProcess } from '../support/server-process.ts';
+import { until } from '../support/until.ts';
+import { newAuthority } from '../tls/support.ts';
+import { contentsOf, Site } from './support.ts';
 
 /** A stopped server with `/saved` and `/later`, and a backup between the two. */
 async function stoppedServer(cleanup: Cleanup) {

@@ -2,9 +2,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { CreateServerOptions, ZklServer } from '@zkl/server';
 import { describe, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { Site } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { Site } from './support.ts';
 
 const EXISTING = { initialClusterState: 'existing' } as const;
 /** Enough time to connect and elect. On a busy machine, the test may miss a wrong leader. */

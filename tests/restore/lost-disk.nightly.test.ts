@@ -1,9 +1,9 @@
 // Tests that a cluster without a majority waits for a restore instead of serving older data.
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { Site } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { Site } from './support.ts';
 
 it('a server with a lost disk does not elect a recovering member that never became a voter', async () => {
   await using cleanup = new Cleanup();

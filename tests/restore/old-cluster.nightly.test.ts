@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { failure } from '../sdk/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { Cluster } from '../support/cluster.js';
-import { PeerLinks } from '../support/peer-links.js';
-import { until } from '../support/until.js';
-import { Site } from './support.js';
+import { failure } from '../sdk/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { Cluster } from '../support/cluster.ts';
+import { PeerLinks } from '../support/peer-links.ts';
+import { until } from '../support/until.ts';
+import { Site } from './support.ts';
 
 /** The message with which a server refuses a local read. Throws if the server serves the read. */
 async function refusalOf(cluster: Cluster, id: number): Promise<string> {

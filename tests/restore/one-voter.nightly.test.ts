@@ -3,9 +3,9 @@ import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readStoppedFolder } from '@zkl/log-store';
 import { describe, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { Site } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { Site } from './support.ts';
 
 const EXISTING = { initialClusterState: 'existing' } as const;
 const TESTDATA = join(import.meta.dirname, '../../packages/server/testdata');

@@ -1,8 +1,8 @@
 // Tests how the other servers of a cluster react to a restored one.
 import { describe, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { endOf, zklServer } from '../support/server-process.js';
-import { Site } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { endOf, zklServer } from '../support/server-process.ts';
+import { Site } from './support.ts';
 
 const ALL = [1, 2, 3];
 const EXISTING = { initialClusterState: 'existing' } as const;

@@ -2,11 +2,11 @@
 import { openDataFolder } from '@zkl/log-store';
 import { createServerIn } from '@zkl/server/testing';
 import { describe, it, vi } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { quickExit, type TestServerOptions } from '../support/cluster.js';
-import { endOf, ServerProcess } from '../support/server-process.js';
-import { until } from '../support/until.js';
-import { Site } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { quickExit, type TestServerOptions } from '../support/cluster.ts';
+import { endOf, ServerProcess } from '../support/server-process.ts';
+import { until } from '../support/until.ts';
+import { Site } from './support.ts';
 
 const ALL = [1, 2, 3];
 const EXISTING = { initialClusterState: 'existing' } as const;

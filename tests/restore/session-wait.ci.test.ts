@@ -1,7 +1,7 @@
 // A lock holder of the old cluster must have given up before the restored cluster grants its lock.
 import { describe, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { Site } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { Site } from './support.ts';
 
 const SHORT_MS = 500;
 const HOUR_MS = 3_600_000;

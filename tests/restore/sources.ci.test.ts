@@ -7,14 +7,14 @@ import { SessionService } from '@zkl/protocol';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { ERROR, requests } from '@zkl/zookeeper/testing';
 import { describe, it } from 'vitest';
-import { dump } from '../../packages/state-machine/src/testing/dump.js';
-import { startGuarded, transportOf } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { endOf, ServerProcess, zklServer } from '../support/server-process.js';
-import { storeJob } from '../support/stored-job.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { openSession } from '../zookeeper/harness.js';
-import { contentsOf, Site } from './support.js';
+import { dump } from '../../packages/state-machine/src/testing/dump.ts';
+import { startGuarded, transportOf } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { endOf, ServerProcess, zklServer } from '../support/server-process.ts';
+import { storeJob } from '../support/stored-job.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { openSession } from '../zookeeper/harness.ts';
+import { contentsOf, Site } from './support.ts';
 
 const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
 

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
 import { restoreServer, type RestoreReport, type RestoreServerOptions } from '@zkl/server';
-import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { Cluster, type TestServerOptions } from '../support/cluster.js';
-import { membersOf } from '../support/ports.js';
-import { PATIENCE_MS, until } from '../support/until.js';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { Cluster, type TestServerOptions } from '../support/cluster.ts';
+import { membersOf } from '../support/ports.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 /** A cluster that a test backs up, loses and restores. */
 export class Site extends Cluster {

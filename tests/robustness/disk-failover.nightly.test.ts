@@ -1,9 +1,9 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { FaultInjector } from './faults/fault-injector.js';
-import { countEvents } from './faults/server-events.js';
-import { equalDigests, startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.js';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { FaultInjector } from './faults/fault-injector.ts';
+import { countEvents } from './faults/server-events.ts';
+import { equalDigests, startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.ts';
 
 const MIB = 1024 * 1024;
 const HUNG = { stallMs: 3_600_000 };

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { endOfLog, findInLog, flipBit, tearAt } from './faults/data-folder.js';
-import { countEvents } from './faults/server-events.js';
-import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js';
-import { Trial } from './faults/trial.js';
+import { endOfLog, findInLog, flipBit, tearAt } from './faults/data-folder.ts';
+import { countEvents } from './faults/server-events.ts';
+import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.ts';
+import { Trial } from './faults/trial.ts';
 
 describe('disk faults on one of three servers', () => {
   let servers: TrialCluster;

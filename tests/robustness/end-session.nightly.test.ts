@@ -4,9 +4,9 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster, type Cluster } from '../support/cluster.js';
-import { PATIENCE_MS } from '../support/until.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster, type Cluster } from '../support/cluster.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 const HOLDERS = 25;
 const SESSION_TIMEOUT_MS = 5_000;

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { FaultInjector } from './faults/fault-injector.js';
-import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js';
-import { Trial } from './faults/trial.js';
-import { until } from '../support/until.js';
+import { FaultInjector } from './faults/fault-injector.ts';
+import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.ts';
+import { Trial } from './faults/trial.ts';
+import { until } from '../support/until.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,10 +1,10 @@
 import { createClient } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { failOver } from './faults/failover.js';
-import { startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.js';
-import { Trial } from './faults/trial.js';
-import { until } from '../support/until.js';
-import { isDone } from './workload/caller.js';
+import { failOver } from './faults/failover.ts';
+import { startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.ts';
+import { Trial } from './faults/trial.ts';
+import { until } from '../support/until.ts';
+import { isDone } from './workload/caller.ts';
 
 /**
  * The limit for a failover of real processes, which no fake clock can measure. It leaves room for a

@@ -1,9 +1,9 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { epochOf } from './faults/failover.js';
-import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js';
-import { Trial } from './faults/trial.js';
-import type { Network } from './network/network.js';
+import { epochOf } from './faults/failover.ts';
+import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.ts';
+import { Trial } from './faults/trial.ts';
+import type { Network } from './network/network.ts';
 
 describe('network faults between three servers', () => {
   let servers: TrialCluster;

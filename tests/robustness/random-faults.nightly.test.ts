@@ -1,8 +1,8 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, test } from 'vitest';
-import { runRounds } from './bin/run-rounds.js';
-import { faultsNamed } from './faults/all-faults.js';
-import { FAULT_KINDS } from './faults/fault.js';
+import { runRounds } from './bin/run-rounds.ts';
+import { faultsNamed } from './faults/all-faults.ts';
+import { FAULT_KINDS } from './faults/fault.ts';
 
 /** Only catches a hang. A fault lasts up to 15 s, and then the servers have a minute to recover. */
 const TIMEOUT_MS = 20 * 60_000;

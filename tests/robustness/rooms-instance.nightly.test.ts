@@ -7,12 +7,12 @@ import type { Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Connections } from '../../examples/rooms/connections.js';
-import { buildFile } from '../build/build-program.js';
-import { makeBuildDirectory } from '../build/reaper.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { eventually, PATIENCE_MS, until } from '../support/until.js';
+import { Connections } from '../../examples/rooms/connections.ts';
+import { buildFile } from '../build/build-program.ts';
+import { makeBuildDirectory } from '../build/reaper.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { eventually, PATIENCE_MS, until } from '../support/until.ts';
 
 const HAS_IPV6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
 

@@ -10,13 +10,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { sample } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
-import { Connections } from '../../examples/rooms/connections.js';
-import type { Acknowledgement, Message, Request } from '../../examples/rooms/protocol.js';
-import { buildFile } from '../build/build-program.js';
-import { makeBuildDirectory } from '../build/reaper.js';
-import { Cleanup } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { eventually, PATIENCE_MS, until } from '../support/until.js';
+import { Connections } from '../../examples/rooms/connections.ts';
+import type { Acknowledgement, Message, Request } from '../../examples/rooms/protocol.ts';
+import { buildFile } from '../build/build-program.ts';
+import { makeBuildDirectory } from '../build/reaper.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { eventually, PATIENCE_MS, until } from '../support/until.ts';
 
 const ROOMS = sample(300);
 /** Each sender has one message in flight, for at least the second that a save takes. */

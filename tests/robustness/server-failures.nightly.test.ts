@@ -1,10 +1,10 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { createClient } from '@zkl/client-sdk';
-import { wipe } from './faults/data-folder.js';
-import { startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.js';
-import { Trial } from './faults/trial.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { within } from './faults/within.js';
+import { wipe } from './faults/data-folder.ts';
+import { startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.ts';
+import { Trial } from './faults/trial.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { within } from './faults/within.ts';
 
 describe('server failures in a cluster of three', () => {
   let servers: TrialCluster;

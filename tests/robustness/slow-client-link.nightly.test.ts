@@ -3,12 +3,12 @@ import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { CALL_MAGIC } from '@zkl/wire';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { LinkProxy } from './network/link-proxy.js';
-import { Path } from './network/path.js';
-import { Random } from './workload/random.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { LinkProxy } from './network/link-proxy.ts';
+import { Path } from './network/path.ts';
+import { Random } from './workload/random.ts';
 
 /** On the link it takes 4 s, which is longer than the session timeout and `attemptTimeoutMs`. */
 const VALUE = new Uint8Array(1_000_000).fill(1);

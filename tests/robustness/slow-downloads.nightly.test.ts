@@ -1,12 +1,12 @@
 import { createClient, liveValue, textCodec } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { LinkProxy } from './network/link-proxy.js';
-import { Path } from './network/path.js';
-import { Random } from './workload/random.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { LinkProxy } from './network/link-proxy.ts';
+import { Path } from './network/path.ts';
+import { Random } from './workload/random.ts';
 
 const VALUE = new Uint8Array(500_000).fill(1);
 const FUTURE_ZXID = 1_000n << 32n;

@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { createClient } from '@zkl/client-sdk';
 import { connectRawClient, requests } from '@zkl/zookeeper/testing';
 import { expect, onTestFinished, test } from 'vitest';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { startTrialCluster } from './faults/trial-cluster.js';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { startTrialCluster } from './faults/trial-cluster.ts';
 
 async function start() {
   const servers = await startTrialCluster({ size: 3, network: { seed: 1 }, serverArgs: ['--zookeeper-enabled'] });

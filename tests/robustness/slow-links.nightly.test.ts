@@ -2,10 +2,10 @@ import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, onTestFinished, test } from 'vitest';
-import { abandonHandles } from '../support/cleanup.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { countEvents } from './faults/server-events.js';
-import { equalDigests, startTrialCluster } from './faults/trial-cluster.js';
+import { abandonHandles } from '../support/cleanup.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { countEvents } from './faults/server-events.ts';
+import { equalDigests, startTrialCluster } from './faults/trial-cluster.ts';
 
 const MIB = 1024 * 1024;
 const VALUE = new Uint8Array(MIB);

@@ -1,11 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { wipe } from './faults/data-folder.js';
-import { untilOthersCaughtUp } from './faults/others-caught-up.js';
-import { startTrialCluster } from './faults/trial-cluster.js';
-import { Trial } from './faults/trial.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { wipe } from './faults/data-folder.ts';
+import { untilOthersCaughtUp } from './faults/others-caught-up.ts';
+import { startTrialCluster } from './faults/trial-cluster.ts';
+import { Trial } from './faults/trial.ts';
 
 const MIB = 1024 * 1024;
 /** It holds two log segments, but not three. */

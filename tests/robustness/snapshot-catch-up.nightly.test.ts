@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { countEvents } from './faults/server-events.js';
-import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js';
-import { Trial } from './faults/trial.js';
+import { countEvents } from './faults/server-events.ts';
+import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.ts';
+import { Trial } from './faults/trial.ts';
 
 const MIB = 1024 * 1024;
 /** More than a leader keeps in memory for lagging followers, so that it needs its disk. */

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { createClient, type Client, type ClientOptions } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { renameFile } from '@zkl/log-store';
-import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
 
 export const CHANNELS = ['frames', 'frames by requests', 'HTTP/2', 'fetch'] as const;
 export type ChannelName = (typeof CHANNELS)[number];

@@ -1,5 +1,5 @@
 import { isZklError, type Client, type ZklError } from '@zkl/client-sdk';
-import type { Cluster } from '../support/cluster.js';
+import type { Cluster } from '../support/cluster.ts';
 
 /** The error that a call rejects with. */
 export async function failure(promise: Promise<unknown>): Promise<ZklError> {

@@ -1,7 +1,7 @@
 import { ConnectError, type Transport } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
-import type { Cleanup } from '../support/cleanup.js';
+import type { Cleanup } from '../support/cleanup.ts';
 
 /** Returns a gRPC transport with its own connection, which is closed when the test ends. */
 export function connectTo(cleanup: Cleanup, url: string): Transport {

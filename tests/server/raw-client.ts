@@ -18,8 +18,8 @@ import {
   type CallEnd,
 } from '@zkl/wire';
 import { expect } from 'vitest';
-import type { Cleanup } from '../support/cleanup.js';
-import { NEVER_MS, until } from '../support/until.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { NEVER_MS, until } from '../support/until.ts';
 
 export const pathOf = (method: DescMethod): string => `/${method.parent.typeName}/${method.name}`;
 

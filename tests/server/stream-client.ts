@@ -22,7 +22,7 @@ import {
   type Reply,
   type StreamOperation,
 } from '@zkl/wire';
-import { until } from '../support/until.js';
+import { until } from '../support/until.ts';
 
 /**
  * An event batch or a reply received on a stream. Within one message, events come before replies.

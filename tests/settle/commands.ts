@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { schedule } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
-import type { Scene } from './scene.js';
+import type { Scene } from './scene.ts';
 
 /** How to run a command. */
 export interface CommandRun {

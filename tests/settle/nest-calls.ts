@@ -1,7 +1,7 @@
 /** The calls of `@zkl/nestjs`. They have their own program, because Nest cannot be bundled. */
 import { ClusterHealth, Locked, OnlyOne, WhileLeading } from '@zkl/nestjs';
-import { scheduleInNest, startNest } from '../sdk/contract/nest.js';
-import type { Call } from './scene.js';
+import { scheduleInNest, startNest } from '../sdk/contract/nest.ts';
+import type { Call } from './scene.ts';
 
 const nothing = (): void => undefined;
 

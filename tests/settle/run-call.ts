@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
-import type { Call } from './scene.js';
+import type { Call } from './scene.ts';
 
 /**
  * Makes the call that the process's arguments name, and prints `settled`. Nothing else keeps the

@@ -10,11 +10,11 @@ import * as redlock4 from '@zkl/redlock/v4';
 import * as serverBackup from '@zkl/server/backup';
 import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
-import { commandTable } from '../../packages/cli/src/commands/command-table.js';
-import { CALLS } from './calls.js';
-import { COMMANDS, LOCAL_COMMANDS } from './commands.js';
-import { NEST_CALLS } from './nest-calls.js';
-import { testSettling } from './stage.js';
+import { commandTable } from '../../packages/cli/src/commands/command-table.ts';
+import { CALLS } from './calls.ts';
+import { COMMANDS, LOCAL_COMMANDS } from './commands.ts';
+import { NEST_CALLS } from './nest-calls.ts';
+import { testSettling } from './stage.ts';
 
 const ofBackup = (table: object): string[] => Object.keys(table).filter((name) => name.startsWith('backup'));
 testSettling(ofBackup(CALLS), ofBackup(COMMANDS));

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { temporaryFolder, zkl } from '../cli/run-zkl.js';
-import { CALLS } from './calls.js';
-import { COMMANDS, LOCAL_COMMANDS } from './commands.js';
-import { NEST_CALLS } from './nest-calls.js';
-import { testSettling } from './stage.js';
+import { temporaryFolder, zkl } from '../cli/run-zkl.ts';
+import { CALLS } from './calls.ts';
+import { COMMANDS, LOCAL_COMMANDS } from './commands.ts';
+import { NEST_CALLS } from './nest-calls.ts';
+import { testSettling } from './stage.ts';
 
 // The backup's rows are in the ci tier.
 const others = (table: object): string[] => Object.keys(table).filter((name) => !name.startsWith('backup'));

@@ -8,7 +8,7 @@ import { currentLock, Locked, WhileLeading, ZklModule } from '@zkl/nestjs';
 import { zklCoordinator } from '@zkl/node-cron';
 import { ExecutionError, Redlock } from '@zkl/redlock';
 import cron from 'node-cron';
-import { expectFault, FencedCounter, increment, repeat, startAll, survive, type Scenarios } from './support.js';
+import { expectFault, FencedCounter, increment, repeat, startAll, survive, type Scenarios } from './support.ts';
 
 const ignore = (): void => undefined;
 

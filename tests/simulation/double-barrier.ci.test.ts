@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DoubleBarrier } from '@zkl/client-sdk';
 import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
-import { repeat, survive } from './support.js';
+import { repeat, survive } from './support.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 

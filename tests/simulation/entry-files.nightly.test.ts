@@ -1,6 +1,6 @@
 import { simulate, type FaultKind, type RunOptions, type SimulatedProcess } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
-import { modules, save } from './load-program.js';
+import { modules, save } from './load-program.ts';
 
 const CLIENT = `
   import { createClient } from '@zkl/client-sdk';

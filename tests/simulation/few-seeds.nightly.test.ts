@@ -1,8 +1,8 @@
 import { test } from 'vitest';
-import { ADAPTERS } from './adapters.js';
-import { simulateNewSeeds } from './new-seeds.js';
-import { PROGRAMS } from './programs.js';
-import { RECIPES } from './recipes.js';
+import { ADAPTERS } from './adapters.ts';
+import { simulateNewSeeds } from './new-seeds.ts';
+import { PROGRAMS } from './programs.ts';
+import { RECIPES } from './recipes.ts';
 
 const scenarios = Object.entries({ ...RECIPES, ...ADAPTERS, ...PROGRAMS });
 

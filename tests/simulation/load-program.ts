@@ -10,7 +10,7 @@ import * as partitions from '@zkl/client-sdk/recipes/partitions';
 import * as server from '@zkl/server';
 import { afterAll } from 'vitest';
 import * as zod from 'zod';
-import { blocksOf } from '../cli/manual/follow-page.js';
+import { blocksOf } from '../cli/manual/follow-page.ts';
 
 /** The packages that a user would have installed. Here they come from their sources. */
 export const modules = {

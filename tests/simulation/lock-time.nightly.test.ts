@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { simulate } from '@zkl/testing/simulation';
 import { runOnce, withLock, type Session } from '@zkl/client-sdk';
 import { test, vi } from 'vitest';
-import { repeat, startAll } from './support.js';
+import { repeat, startAll } from './support.ts';
 
 test('a function starts with nine tenths of its session timeout, however long it was idle or queued', () =>
   simulate(

@@ -1,10 +1,10 @@
 import { simulate, type Scenario } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
-import { ADAPTERS } from './adapters.js';
-import { blockOf, save } from './load-program.js';
-import { BUSY_PROGRAMS, PROGRAMS } from './programs.js';
-import { RECIPES } from './recipes.js';
-import { simulateFor } from './new-seeds.js';
+import { ADAPTERS } from './adapters.ts';
+import { blockOf, save } from './load-program.ts';
+import { BUSY_PROGRAMS, PROGRAMS } from './programs.ts';
+import { RECIPES } from './recipes.ts';
+import { simulateFor } from './new-seeds.ts';
 
 const SCENARIOS = Object.entries({ ...RECIPES, ...ADAPTERS, ...PROGRAMS, ...BUSY_PROGRAMS });
 /** All tests together take 6 minutes. */

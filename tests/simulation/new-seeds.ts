@@ -3,7 +3,7 @@ import { firstSeed } from '@zkl/dev-tools/seeds';
 // This import also installs the simulation's globals.
 import '@zkl/testing/simulation';
 import type { Scenario, SimulateOptions } from '@zkl/testing/simulation';
-import { simulateFrom } from '../../packages/testing/src/simulation/simulate.js';
+import { simulateFrom } from '../../packages/testing/src/simulation/simulate.ts';
 
 const RANGES_MAX = 10;
 

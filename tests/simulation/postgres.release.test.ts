@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { simulate, type Scenario, type Simulation } from '@zkl/testing/simulation';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { openDatabase, postgresBin, type Database } from '../support/postgres.js';
-import { fileOf, modules } from './load-program.js';
-import { expectFault, repeat, startAll, survive } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { openDatabase, postgresBin, type Database } from '../support/postgres.ts';
+import { fileOf, modules } from './load-program.ts';
+import { expectFault, repeat, startAll, survive } from './support.ts';
 
 const options = { seeds: 3, minimise: false, ioTimeoutMs: 240_000 };
 let pool: Database;

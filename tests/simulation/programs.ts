@@ -4,8 +4,8 @@ import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { enqueue } from '@zkl/client-sdk/recipes/queue';
 import type { Scenario, Simulation } from '@zkl/testing/simulation';
-import { fileOf, inRepository, modules } from './load-program.js';
-import { expectFault, NAMES, survive, type Scenarios } from './support.js';
+import { fileOf, inRepository, modules } from './load-program.ts';
+import { expectFault, NAMES, survive, type Scenarios } from './support.ts';
 
 interface Line {
   readonly name: string;

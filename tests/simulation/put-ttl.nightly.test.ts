@@ -4,8 +4,8 @@ import { isZklError } from '@zkl/client-sdk';
 import type { Scenario } from '@zkl/testing/simulation';
 import { Random } from '@zkl/testing/virtual-time';
 import { test } from 'vitest';
-import { simulateFor } from './new-seeds.js';
-import { startAll } from './support.js';
+import { simulateFor } from './new-seeds.ts';
+import { startAll } from './support.ts';
 
 const FAULTS_MS = 20_000;
 const PATH = '/workers/shared';

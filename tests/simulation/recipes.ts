@@ -14,7 +14,7 @@ import { MultiLock } from '@zkl/client-sdk/recipes/multi-lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore, withPermit } from '@zkl/client-sdk/recipes/semaphore';
 import type { Scenario, SimulatedProcess, Simulation } from '@zkl/testing/simulation';
-import { expectFault, FencedCounter, increment, NAMES, repeat, startAll, survive, type Scenarios } from './support.js';
+import { expectFault, FencedCounter, increment, NAMES, repeat, startAll, survive, type Scenarios } from './support.ts';
 
 type Held = { readonly signal: AbortSignal } & AsyncDisposable;
 

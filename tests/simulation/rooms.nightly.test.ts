@@ -4,11 +4,11 @@ import { simulate, type Scenario } from '@zkl/testing/simulation';
 import assert from 'node:assert/strict';
 import type { Client } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import type { Frame, Message, Reply, Request } from '../../examples/rooms/protocol.js';
-import { fakeWebSockets, type FakeSocket } from './fake-web-sockets.js';
-import { inRepository, modules } from './load-program.js';
-import { expectFault, NAMES } from './support.js';
-import { simulateNewSeeds } from './new-seeds.js';
+import type { Frame, Message, Reply, Request } from '../../examples/rooms/protocol.ts';
+import { fakeWebSockets, type FakeSocket } from './fake-web-sockets.ts';
+import { inRepository, modules } from './load-program.ts';
+import { expectFault, NAMES } from './support.ts';
+import { simulateNewSeeds } from './new-seeds.ts';
 
 const seeds = sample(10);
 const options = { seeds, targetedSeeds: 20, ioTimeoutMs: 240_000 };

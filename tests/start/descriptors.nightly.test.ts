@@ -6,13 +6,13 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createClient, isZklError, type Client } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.js';
-import { zkl } from '../cli/run-zkl.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { newAuthority } from '../tls/support.js';
+import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.ts';
+import { zkl } from '../cli/run-zkl.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { newAuthority } from '../tls/support.ts';
 
 const SMALL_FILES = ['--limits-log-segment-bytes', '65536', '--limits-snapshot-every-bytes', '65536'];
 

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { ConnectError } from '@connectrpc/connect';
 import { Consistency, ErrorDetailSchema, Outcome } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.js';
-import { PATIENCE_MS, until } from '../support/until.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

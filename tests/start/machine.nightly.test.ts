@@ -2,9 +2,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmod, chown, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.js';
-import { stop } from './own-network.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.ts';
+import { stop } from './own-network.ts';
 
 const SERVER = [process.execPath, ...NODE_ARGS, '--port', '0'];
 const works = ([program = '', ...args]: readonly string[]): boolean => spawnSync(program, args).status === 0;

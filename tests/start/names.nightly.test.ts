@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { NODE_ARGS, type ServerProcess } from '../support/server-process.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { OwnNetwork, stop, whyNoNetwork } from './own-network.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { NODE_ARGS, type ServerProcess } from '../support/server-process.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { OwnNetwork, stop, whyNoNetwork } from './own-network.ts';
 
 const obstacle = whyNoNetwork();
 

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { NameServer } from '../sdk/cluster/name-server.js';
-import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { ServerProcess } from '../support/server-process.js';
+import { NameServer } from '../sdk/cluster/name-server.ts';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { ServerProcess } from '../support/server-process.ts';
 
 /**
  * Sets up the namespace. ARP is disabled, so packets to an unused address get no response at all.

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
 import type { CreateServerOptions, ZklServer } from '@zkl/server';
 import { createServerIn, type ServerDependencies } from '@zkl/server/testing';
-import { Cleanup, temporaryDirectory } from './cleanup.js';
-import { membersOf } from './ports.js';
-import { ServerLog } from './server-log.js';
-import { NEVER_MS, until } from './until.js';
-import { untilUp, type MemberState } from './up.js';
+import { Cleanup, temporaryDirectory } from './cleanup.ts';
+import { membersOf } from './ports.ts';
+import { ServerLog } from './server-log.ts';
+import { NEVER_MS, until } from './until.ts';
+import { untilUp, type MemberState } from './up.ts';
 
 /** The options of a server, and the internals that a test replaces in it. */
 export interface TestServerOptions extends CreateServerOptions {

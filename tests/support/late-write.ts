@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { createClient, type Client, type ClientOptions } from '@zkl/client-sdk';
 import { expect } from 'vitest';
-import type { Cleanup } from './cleanup.js';
-import { NEVER_MS, PATIENCE_MS, until } from './until.js';
+import type { Cleanup } from './cleanup.ts';
+import { NEVER_MS, PATIENCE_MS, until } from './until.ts';
 
 const LATE_VALUE = 'the late value';
 

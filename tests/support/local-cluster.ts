@@ -1,8 +1,8 @@
 import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, type Client } from '@zkl/client-sdk';
-import { Cleanup } from './cleanup.js';
-import { PATIENCE_MS } from './until.js';
-import { untilUp, type MemberState } from './up.js';
+import { Cleanup } from './cleanup.ts';
+import { PATIENCE_MS } from './until.ts';
+import { untilUp, type MemberState } from './up.ts';
 
 /**
  * Starts the product's own local cluster, which `zkl --folder` can manage, and waits until it is

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import type { Cluster, TestServerOptions } from './cluster.js';
+import type { Cluster, TestServerOptions } from './cluster.ts';
 
 /**
  * Partitions the embedded servers of a cluster from each other. Clients still reach all of them.

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { chmodSync, existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { temporaryDirectory, type Cleanup } from './cleanup.js';
-import { until } from './until.js';
+import { temporaryDirectory, type Cleanup } from './cleanup.ts';
+import { until } from './until.ts';
 
 /** Where Debian installs PostgreSQL, and where `.ci/install-programs` unpacks it. */
 const ROOTS = ['/usr/lib/postgresql', '/opt/zkl-test-applications/usr/lib/postgresql'];

@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createClient, type Client } from '@zkl/client-sdk';
-import { temporaryDirectory, type Cleanup } from './cleanup.js';
-import { throwIfAssertionFailed } from './failed-assertion.js';
-import { membersOf } from './ports.js';
-import { ServerProcess } from './server-process.js';
-import { PATIENCE_MS, until } from './until.js';
-import { untilUp, type MemberState } from './up.js';
+import { temporaryDirectory, type Cleanup } from './cleanup.ts';
+import { throwIfAssertionFailed } from './failed-assertion.ts';
+import { membersOf } from './ports.ts';
+import { ServerProcess } from './server-process.ts';
+import { PATIENCE_MS, until } from './until.ts';
+import { untilUp, type MemberState } from './up.ts';
 
 type Addresses = Readonly<Record<string, string>>;
 

@@ -1,5 +1,5 @@
 import type { LogFields, Logger } from '@zkl/server';
-import { until } from './until.js';
+import { until } from './until.ts';
 
 type Line = LogFields & { readonly message: string };
 

@@ -2,8 +2,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { createClient, type Client } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
 import { RegisterService } from '@zkl/protocol';
-import type { Cleanup } from './cleanup.js';
-import { until } from './until.js';
+import type { Cleanup } from './cleanup.ts';
+import { until } from './until.ts';
 
 /** The `zkl-server` program, which tests/build bundles before the tests run. */
 export const NODE_ARGS = [process.env['ZKL_SERVER_PROGRAM']!];

@@ -1,5 +1,5 @@
 import type { Client } from '@zkl/client-sdk';
-import { until } from './until.js';
+import { until } from './until.ts';
 
 /** A cron expression that is not due while a test runs: the first day of a distant month. */
 export const RARELY = `0 3 1 ${((new Date().getUTCMonth() + 6) % 12) + 1} *`;

@@ -1,4 +1,4 @@
-import { until } from './until.js';
+import { until } from './until.ts';
 
 /** What the harness needs to know about a server, whether it is embedded or a separate process. */
 export interface MemberState {

@@ -4,10 +4,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, type NodeClientOptions } from '@zkl/client-sdk';
 import type { CreateServerOptions } from '@zkl/server';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { type Cluster, planCluster } from '../support/cluster.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { handshake, newAuthority, outcomeOf, renew, trust } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { type Cluster, planCluster } from '../support/cluster.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { handshake, newAuthority, outcomeOf, renew, trust } from './support.ts';
 
 const [cleanup, atEnd] = [new Cleanup(), new Cleanup()];
 afterEach(() => cleanup[Symbol.asyncDispose]());

@@ -14,13 +14,13 @@ import { RegisterService } from '@zkl/protocol';
 import type { CreateServerOptions } from '@zkl/server';
 import { readOverview } from '@zkl/client-sdk/internal/facts';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { DirectPort } from '../../packages/server/src/api/direct/direct-port.js';
-import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { ServerLog } from '../support/server-log.js';
-import { endOf, zklServer } from '../support/server-process.js';
-import { PATIENCE_MS, until } from '../support/until.js';
+import { DirectPort } from '../../packages/server/src/api/direct/direct-port.ts';
+import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { ServerLog } from '../support/server-log.ts';
+import { endOf, zklServer } from '../support/server-process.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import {
   answerTo,
   GET_METRICS,
@@ -31,7 +31,7 @@ import {
   renew,
   trust,
   type Files,
-} from './support.js';
+} from './support.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path';
 import { openProcessCluster } from '@zkl/cli/cluster';
 import { createClient } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
-import { temporaryFolder, zkl } from '../cli/run-zkl.js';
-import { PATIENCE_MS } from '../support/until.js';
+import { temporaryFolder, zkl } from '../cli/run-zkl.ts';
+import { PATIENCE_MS } from '../support/until.ts';
 
 /** Runs a `zkl` command that must succeed, and returns the last JSON object that it prints. */
 async function answerOf(...words: string[]): Promise<Record<string, unknown>> {

@@ -18,11 +18,11 @@ import { createClient } from '@zkl/client-sdk';
 import { BackupService, WatchScope, WatchService, ZnodeService, type WatchResponse } from '@zkl/protocol';
 import { connectRawClient, requests } from '@zkl/zookeeper/testing';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { SHARE_BYTES_MIN, SLICE_BYTES } from '../../packages/server/src/api/port/tls-write-slicing.js';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { handshake, newAuthority, pemsOf } from './support.js';
+import { SHARE_BYTES_MIN, SLICE_BYTES } from '../../packages/server/src/api/port/tls-write-slicing.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { handshake, newAuthority, pemsOf } from './support.ts';
 
 /** A slice, with the headers of its records and frames. */
 const WRITE_BYTES_MAX = SLICE_BYTES + 1_024;

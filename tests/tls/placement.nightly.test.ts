@@ -4,10 +4,10 @@ import { connect, type LookupFunction, type Socket } from 'node:net';
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
 import { FileLogStore } from '@zkl/log-store';
 import { afterAll, expect, it, vi } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startCluster } from '../support/cluster.js';
-import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
-import { newAuthority } from './support.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { startCluster } from '../support/cluster.ts';
+import { NEVER_MS, PATIENCE_MS, until } from '../support/until.ts';
+import { newAuthority } from './support.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

@@ -6,12 +6,12 @@ import { TLSSocket } from 'node:tls';
 import { createClient } from '@zkl/client-sdk';
 import type { CreateServerOptions } from '@zkl/server';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.js';
-import { zkl } from '../cli/run-zkl.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { type Cluster, planCluster } from '../support/cluster.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { handshake, newAuthority, pemsOf, renew } from './support.js';
+import { PEER_MAGIC } from '../../packages/server/src/peer/frames/peer-magic.ts';
+import { zkl } from '../cli/run-zkl.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { type Cluster, planCluster } from '../support/cluster.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { handshake, newAuthority, pemsOf, renew } from './support.ts';
 
 const [cleanup, atEnd] = [new Cleanup(), new Cleanup()];
 afterEach(() => cleanup[Symbol.asyncDispose]());

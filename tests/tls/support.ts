@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { isZklError } from '@zkl/client-sdk';
 import { writeAuthority, writeCertificate } from '@zkl/server/internal/certificates';
-import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { until } from '../support/until.js';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
 
 export interface Files {
   readonly caFile: string;

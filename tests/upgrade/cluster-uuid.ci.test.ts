@@ -3,9 +3,9 @@ import { joinOperations, ZXID_ZERO, type Block } from '@zkl/consensus';
 import { openDataFolder } from '@zkl/log-store';
 import { encodeCommand } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { planCluster, type Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { planCluster, type Cluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
 
 /** Several times the interval at which a leader tries to assign the UUID. */
 const TTL_MS = 1_000;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import * as currentSdk from '@zkl/client-sdk';
-import type { Cleanup } from '../support/cleanup.js';
-import { JobLedger, type JobCall } from '../support/job-ledger.js';
-import { until } from '../support/until.js';
-import { SESSION_TIMEOUT_MS } from './clients.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { JobLedger, type JobCall } from '../support/job-ledger.ts';
+import { until } from '../support/until.ts';
+import { SESSION_TIMEOUT_MS } from './clients.ts';
 
 /** The functions that a job needs. */
 export type JobSdk = Pick<typeof currentSdk, 'createClient' | 'schedule'>;

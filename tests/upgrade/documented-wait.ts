@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { PATIENCE_MS } from '../support/until.js';
+import { PATIENCE_MS } from '../support/until.ts';
 
 const PAGE = new URL('../../docs/operating/upgrade.md', import.meta.url);
 

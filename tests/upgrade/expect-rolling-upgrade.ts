@@ -3,11 +3,11 @@ import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { nodeDisk, openDataFolder } from '@zkl/log-store';
 import { expect } from 'vitest';
-import { writeFormat } from '../../packages/log-store/src/directory/identity.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import type { JobSdk } from './deployed-job.js';
-import { thisRelease, type BuiltRelease } from './programs.js';
-import { changeReleases } from './trial.js';
+import { writeFormat } from '../../packages/log-store/src/directory/identity.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import type { JobSdk } from './deployed-job.ts';
+import { thisRelease, type BuiltRelease } from './programs.ts';
+import { changeReleases } from './trial.ts';
 
 /** For the clients of each release. */
 const WRITES_PER_SECOND = 250;

@@ -1,13 +1,13 @@
 import { createClient, type Client, type Mirror, type Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { eventually, PATIENCE_MS } from '../support/until.js';
-import { SESSION_TIMEOUT_MS, type Sdk } from './clients.js';
-import { waitAsDocumented } from './documented-wait.js';
-import { BuiltRelease, thisRelease } from './programs.js';
-import { hasEqualStates, leaderOf, startAs, startRelease, type ServerProgram } from './release-servers.js';
-import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { eventually, PATIENCE_MS } from '../support/until.ts';
+import { SESSION_TIMEOUT_MS, type Sdk } from './clients.ts';
+import { waitAsDocumented } from './documented-wait.ts';
+import { BuiltRelease, thisRelease } from './programs.ts';
+import { hasEqualStates, leaderOf, startAs, startRelease, type ServerProgram } from './release-servers.ts';
+import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
 
 /** They share this process, which must handle 10,000 events when each writes once. */
 const INSTANCES = 100;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { LEVEL_RELEASES } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { FORMAT_MAX, FORMAT_VERSION } from '../../packages/log-store/src/base/format.js';
+import { FORMAT_MAX, FORMAT_VERSION } from '../../packages/log-store/src/base/format.ts';
 
 const releases = LEVEL_RELEASES.map((version) => version.replace(/\.0$/, ''));
 

@@ -2,14 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { NODE_ARGS } from '../support/server-process.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { Clients } from './clients.js';
-import { BuiltRelease, thisRelease } from './programs.js';
-import { hasEqualStates, startRelease, type ServerProgram } from './release-servers.js';
-import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
-import { changeServer } from './trial.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { NODE_ARGS } from '../support/server-process.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { Clients } from './clients.ts';
+import { BuiltRelease, thisRelease } from './programs.ts';
+import { hasEqualStates, startRelease, type ServerProgram } from './release-servers.ts';
+import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
+import { changeServer } from './trial.ts';
 
 const TTL = { ttlMs: 600_000 };
 

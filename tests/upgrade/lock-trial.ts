@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildFile } from '../build/build-program.js';
-import { until } from '../support/until.js';
-import type { ProcessCluster } from '../support/process-cluster.js';
-import { leaderOf, startAs, type ServerProgram } from './release-servers.js';
+import { buildFile } from '../build/build-program.ts';
+import { until } from '../support/until.ts';
+import type { ProcessCluster } from '../support/process-cluster.ts';
+import { leaderOf, startAs, type ServerProgram } from './release-servers.ts';
 
 /**
  * An interval, from `beginMs` to `endMs`, during which a process was certain that it held the lock.

@@ -7,7 +7,7 @@ import { appendFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ChangeEvent, Client, Session, Watch, WatchEvent } from '@zkl/client-sdk';
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
-import type { Sdk } from './clients.js';
+import type { Sdk } from './clients.ts';
 
 /** A clock that all processes of a machine share. */
 const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;

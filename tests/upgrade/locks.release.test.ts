@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, Semaphore, withLock } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { contend, faultsOf, LockPrograms, type Held } from './lock-trial.js';
-import { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
-import { leaderOf, startRelease, type ServerProgram } from './release-servers.js';
-import { BuiltRelease, thisRelease } from './programs.js';
-import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
+import { contend, faultsOf, LockPrograms, type Held } from './lock-trial.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { until } from '../support/until.ts';
+import { leaderOf, startRelease, type ServerProgram } from './release-servers.ts';
+import { BuiltRelease, thisRelease } from './programs.ts';
+import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
 
 const TIMEOUT_MS = 600_000;
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { BuiltRelease, thisRelease } from './programs.js';
-import { hasEqualStates, startAs, startRelease } from './release-servers.js';
-import { isInHistory, OLD_RELEASES } from './release-source.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { BuiltRelease, thisRelease } from './programs.ts';
+import { hasEqualStates, startAs, startRelease } from './release-servers.ts';
+import { isInHistory, OLD_RELEASES } from './release-source.ts';
 
 it.each(OLD_RELEASES.filter(({ commit }) => isInHistory(commit)))(
   'this release starts on the directories of three stopped servers of release $name, and reaches its highest level',

@@ -1,7 +1,7 @@
 import { VERSION } from '@zkl/server';
-import type { Sdk } from './clients.js';
-import type { ServerProgram } from './release-servers.js';
-import { ReleaseSource, type Release } from './release-source.js';
+import type { Sdk } from './clients.ts';
+import type { ServerProgram } from './release-servers.ts';
+import { ReleaseSource, type Release } from './release-source.ts';
 
 /** The server and the SDK of an earlier release, built from its source in git. */
 export class BuiltRelease {

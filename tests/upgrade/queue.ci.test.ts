@@ -1,12 +1,12 @@
 import { createClient, enqueue, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { NODE_ARGS } from '../support/server-process.js';
-import { PATIENCE_MS, until } from '../support/until.js';
-import { BuiltRelease, thisRelease } from './programs.js';
-import { hasEqualStates, startAs, startRelease, type ServerProgram } from './release-servers.js';
-import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { NODE_ARGS } from '../support/server-process.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
+import { BuiltRelease, thisRelease } from './programs.ts';
+import { hasEqualStates, startAs, startRelease, type ServerProgram } from './release-servers.ts';
+import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
 
 it.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(
   'enqueue creates its parents throughout an upgrade and a rollback, and in the same write from feature level 8',

@@ -4,10 +4,10 @@ import { fileURLToPath } from 'node:url';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { describe, expect, it } from 'vitest';
-import { dump } from '../../packages/state-machine/src/testing/dump.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
-import { recordingOf } from './record/recordings.js';
+import { dump } from '../../packages/state-machine/src/testing/dump.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { startServer } from '../support/cluster.ts';
+import { recordingOf } from './record/recordings.ts';
 
 const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
 const releases = await readdir(join(packages, 'log-store/testdata/releases'));

@@ -1,10 +1,10 @@
 /** Runs any release in a `ProcessCluster`, and observes it by the status call, which all have. */
 import { compareDigests } from '@zkl/cli/cluster';
 import { createClient, type ServerStatus } from '@zkl/client-sdk';
-import type { Cleanup } from '../support/cleanup.js';
-import { untilEndpointsUp } from '../support/local-cluster.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { until } from '../support/until.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { untilEndpointsUp } from '../support/local-cluster.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** The bundled server program of one release. */
 export interface ServerProgram {

@@ -4,7 +4,7 @@ import { cp, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type BuildOptions, type Plugin } from 'esbuild';
-import { makeBuildDirectory } from '../build/reaper.js';
+import { makeBuildDirectory } from '../build/reaper.ts';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { endOf, zklServer } from '../support/server-process.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { newAuthority, outcomeOf, type Files } from '../tls/support.js';
-import { BuiltRelease, thisRelease } from './programs.js';
-import { hasEqualStates, leaderOf, startAs, type ServerProgram } from './release-servers.js';
-import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { endOf, zklServer } from '../support/server-process.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { newAuthority, outcomeOf, type Files } from '../tls/support.ts';
+import { BuiltRelease, thisRelease } from './programs.ts';
+import { hasEqualStates, leaderOf, startAs, type ServerProgram } from './release-servers.ts';
+import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
 
 const current = thisRelease(process.env['ZKL_SERVER_PROGRAM']!);
 const cleanup = new Cleanup();

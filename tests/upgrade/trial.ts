@@ -1,8 +1,8 @@
-import { Clients, type ClientsReport, type Sdk } from './clients.js';
-import { DeployedJob, type JobSdk } from './deployed-job.js';
-import { waitAsDocumented } from './documented-wait.js';
-import { Cleanup } from '../support/cleanup.js';
-import type { ProcessCluster } from '../support/process-cluster.js';
+import { Clients, type ClientsReport, type Sdk } from './clients.ts';
+import { DeployedJob, type JobSdk } from './deployed-job.ts';
+import { waitAsDocumented } from './documented-wait.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import type { ProcessCluster } from '../support/process-cluster.ts';
 import {
   clusterUuidOf,
   hasEqualStates,
@@ -10,7 +10,7 @@ import {
   startAs,
   startRelease,
   type ServerProgram,
-} from './release-servers.js';
+} from './release-servers.ts';
 
 /** The measurements of one server's restart as another release. */
 export interface Change {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { expectRollingUpgrade, startOnFormat } from './expect-rolling-upgrade.js';
-import { BuiltRelease } from './programs.js';
-import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
+import { expectRollingUpgrade, startOnFormat } from './expect-rolling-upgrade.ts';
+import { BuiltRelease } from './programs.ts';
+import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
 
 describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(`three servers of release ${PREVIOUS_RELEASE.name}`, () => {
   let last: BuiltRelease;

@@ -5,10 +5,10 @@ import { AuthService, SessionService, WatchService, ZnodeService } from '@zkl/pr
 import * as wire from '@zkl/wire';
 import { ERROR, EVENT, OP, requests, type MultiResult, type RawClient, type RawRequest } from '@zkl/zookeeper/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { codeOf, exchange, tokenOf, transportOf, WAYS } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { digestEntry, POLICY, startWithPolicy } from './guarded.js';
-import { sendWord } from './harness.js';
+import { codeOf, exchange, tokenOf, transportOf, WAYS } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { digestEntry, POLICY, startWithPolicy } from './guarded.ts';
+import { sendWord } from './harness.ts';
 
 const cleanup = new Cleanup();
 let site: Awaited<ReturnType<typeof startWithPolicy>>;

@@ -6,10 +6,10 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { OPEN_ACL, PERMISSION_ALL, PERMISSION_READ } from '@zkl/wire';
 import { CREATE_FLAGS, ERROR, requests } from '@zkl/zookeeper/testing';
 import { afterEach, expect, it } from 'vitest';
-import { fileWith, tokenOf } from '../auth/support.js';
-import { Cleanup } from '../support/cleanup.js';
-import { eventually, until } from '../support/until.js';
-import { handshake, newAuthority, type Files } from '../tls/support.js';
+import { fileWith, tokenOf } from '../auth/support.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import { eventually, until } from '../support/until.ts';
+import { handshake, newAuthority, type Files } from '../tls/support.ts';
 import {
   APP_CALLER,
   APP_GRANT,
@@ -18,8 +18,8 @@ import {
   digestEntry,
   POLICY,
   startWithPolicy,
-} from './guarded.js';
-import { openSession, sendWord, startZklCluster, startZklServer, tryConnect } from './harness.js';
+} from './guarded.ts';
+import { openSession, sendWord, startZklCluster, startZklServer, tryConnect } from './harness.ts';
 
 const cleanup = new Cleanup();
 afterEach(() => cleanup[Symbol.asyncDispose]());

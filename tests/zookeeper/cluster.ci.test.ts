@@ -4,10 +4,10 @@ import { createClient, LeaderElection, runOnce, withLock, withPermit } from '@zk
 import { startTestCluster, type TestClusterOptions } from '@zkl/testing';
 import { CONNECTION_LOSS, CREATE_FLAGS, ERROR, EVENT, requests } from '@zkl/zookeeper/testing';
 import { afterEach, expect, it, vi } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { planCluster } from '../support/cluster.js';
-import { eventually, until } from '../support/until.js';
-import { openSession, sendWord, startZklCluster, tryConnect } from './harness.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { planCluster } from '../support/cluster.ts';
+import { eventually, until } from '../support/until.ts';
+import { openSession, sendWord, startZklCluster, tryConnect } from './harness.ts';
 
 const cleanup = new Cleanup();
 afterEach(() => cleanup[Symbol.asyncDispose]());

@@ -5,10 +5,10 @@ import { writeFile } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { PERMISSION_ALL, type AclEntry } from '@zkl/wire';
 import { requests, type ConnectOptions } from '@zkl/zookeeper/testing';
-import { fileWith, hashOf, tokenOf } from '../auth/support.js';
-import type { Cleanup } from '../support/cleanup.js';
-import type { TestServerOptions } from '../support/cluster.js';
-import { openSession, startZklServer, type Connected } from './harness.js';
+import { fileWith, hashOf, tokenOf } from '../auth/support.ts';
+import type { Cleanup } from '../support/cleanup.ts';
+import type { TestServerOptions } from '../support/cluster.ts';
+import { openSession, startZklServer, type Connected } from './harness.ts';
 
 const caller = (name: string): string =>
   `  ${name}: { token: "${hashOf(tokenOf(name))}", certificate: "zkl:${name}" }\n`;

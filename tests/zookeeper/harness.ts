@@ -3,10 +3,10 @@
 import { connect, type Socket } from 'node:net';
 import { LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { connectRawClient, type ConnectOptions, type ConnectResponse, type RawClient } from '@zkl/zookeeper/testing';
-import type { Cleanup } from '../support/cleanup.js';
-import { startCluster, startServer, type Cluster, type TestServerOptions } from '../support/cluster.js';
-import { ServerLog } from '../support/server-log.js';
-import { until } from '../support/until.js';
+import type { Cleanup } from '../support/cleanup.ts';
+import { startCluster, startServer, type Cluster, type TestServerOptions } from '../support/cluster.ts';
+import { ServerLog } from '../support/server-log.ts';
+import { until } from '../support/until.ts';
 
 const ENABLED = { zookeeper: { enabled: true } };
 

@@ -7,12 +7,12 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { planCluster } from '../support/cluster.js';
-import { NEVER_MS, until } from '../support/until.js';
-import { openSession } from './harness.js';
-import { randomWrites, readTree, runImport, sendWrites } from './import-support.js';
-import { CURATOR_CLASS_PATH, hasCurator, JAVA_FLAGS, startZooKeeper } from './real-zookeeper.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { planCluster } from '../support/cluster.ts';
+import { NEVER_MS, until } from '../support/until.ts';
+import { openSession } from './harness.ts';
+import { randomWrites, readTree, runImport, sendWrites } from './import-support.ts';
+import { CURATOR_CLASS_PATH, hasCurator, JAVA_FLAGS, startZooKeeper } from './real-zookeeper.ts';
 
 function startCurator(cleanup: Cleanup, servers: string) {
   const program = fileURLToPath(new URL('MovingLock.java', import.meta.url));

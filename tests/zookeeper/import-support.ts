@@ -1,8 +1,8 @@
 // Fills a ZooKeeper with random writes, reads whole trees, and runs the import in this process.
 import { OPEN_ACL, type Acl, type Stat } from '@zkl/wire';
 import { CREATE_FLAGS, requests, type RawClient, type RawRequest } from '@zkl/zookeeper/testing';
-import { resolveOptions } from '../../packages/server/src/options/resolve-options.js';
-import { importZooKeeper } from '../../packages/server/src/restore-server.js';
+import { resolveOptions } from '../../packages/server/src/options/resolve-options.ts';
+import { importZooKeeper } from '../../packages/server/src/restore-server.ts';
 import {
   encodeLog,
   encodeSnapshot,
@@ -10,9 +10,9 @@ import {
   txn,
   writeDataDir,
   zxid,
-} from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';
-import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
-import type { TestServerOptions } from '../support/cluster.js';
+} from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.ts';
+import { temporaryDirectory, type Cleanup } from '../support/cleanup.ts';
+import type { TestServerOptions } from '../support/cluster.ts';
 
 type ImportRequest = Parameters<typeof importZooKeeper>[1];
 

@@ -6,14 +6,14 @@ import { listChanges } from '@zkl/client-sdk/internal/tools';
 import { compareZxids, LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
-import { sessionPassword } from '../../packages/zookeeper/src/import/ephemeral-owner.js';
-import { encodeLog, numbered, txn, zxid } from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { endOf, zklServer } from '../support/server-process.js';
-import { NEVER_MS } from '../support/until.js';
-import { openSession, startZklServer, tryConnect } from './harness.js';
-import { randomWrites, readTree, runImport, sendWrites, SESSION, smallSource } from './import-support.js';
-import { hasZooKeeper, startZooKeeper } from './real-zookeeper.js';
+import { sessionPassword } from '../../packages/zookeeper/src/import/ephemeral-owner.ts';
+import { encodeLog, numbered, txn, zxid } from '../../packages/zookeeper/src/testing/test-snapshots-and-logs.ts';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { endOf, zklServer } from '../support/server-process.ts';
+import { NEVER_MS } from '../support/until.ts';
+import { openSession, startZklServer, tryConnect } from './harness.ts';
+import { randomWrites, readTree, runImport, sendWrites, SESSION, smallSource } from './import-support.ts';
+import { hasZooKeeper, startZooKeeper } from './real-zookeeper.ts';
 
 describe('the import of ZooKeeper data', () => {
   it('an import ends the ZooKeeper sessions, and waits for the longest session timeout', async () => {

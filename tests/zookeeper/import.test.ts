@@ -2,9 +2,9 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { NEVER_MS } from '../support/until.js';
-import { runImport, smallSource } from './import-support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
+import { NEVER_MS } from '../support/until.ts';
+import { runImport, smallSource } from './import-support.ts';
 
 const limits = { logSegmentBytes: 1 << 20 };
 

@@ -2,9 +2,9 @@ import { createClient } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { openSession, startZklServer } from './harness.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { PATIENCE_MS } from '../support/until.ts';
+import { openSession, startZklServer } from './harness.ts';
 
 it("the inspector lists a ZooKeeper client's lock with its protocol and address, and ends its session", async () => {
   await using cleanup = new Cleanup();

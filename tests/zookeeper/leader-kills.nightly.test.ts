@@ -5,10 +5,10 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { CONNECTION_LOSS, CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { ProcessCluster } from '../support/process-cluster.js';
-import { eventually, PATIENCE_MS } from '../support/until.js';
-import { openSession, type Connected } from './harness.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import { eventually, PATIENCE_MS } from '../support/until.ts';
+import { openSession, type Connected } from './harness.ts';
 
 const KILLS = sample(20);
 const IDS = [1, 2, 3];

@@ -6,9 +6,9 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
-import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { temporaryDirectory, type Cleanup } from '../support/cleanup.ts';
+import { freePort } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 /** The path of ZooKeeper's JAR file, whose manifest lists the libraries that it needs. */
 export const ZOOKEEPER_JAR = '/usr/share/java/zookeeper.jar';

@@ -1,12 +1,12 @@
 // Tests of the ZooKeeper protocol on a single server: the option, the port, limits and metrics.
 import { ERROR, requests } from '@zkl/zookeeper/testing';
 import { afterEach, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { planCluster, startServer } from '../support/cluster.js';
-import { ServerLog } from '../support/server-log.js';
-import { until } from '../support/until.js';
+import { Cleanup } from '../support/cleanup.ts';
+import { planCluster, startServer } from '../support/cluster.ts';
+import { ServerLog } from '../support/server-log.ts';
+import { until } from '../support/until.ts';
 import { createClient } from '@zkl/client-sdk';
-import { openSession, sendWord, startZklServer, tryConnect } from './harness.js';
+import { openSession, sendWord, startZklServer, tryConnect } from './harness.ts';
 
 const cleanup = new Cleanup();
 afterEach(() => cleanup[Symbol.asyncDispose]());

@@ -6,11 +6,11 @@ import { MemoryLogStore } from '@zkl/consensus/memory';
 import { WatchScope, WatchService, ZnodeService } from '@zkl/protocol';
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
-import { connectTo } from '../server/clients.js';
-import { Cleanup } from '../support/cleanup.js';
-import type { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
-import { openSession, startZklCluster } from './harness.js';
+import { connectTo } from '../server/clients.ts';
+import { Cleanup } from '../support/cleanup.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { until } from '../support/until.ts';
+import { openSession, startZklCluster } from './harness.ts';
 
 const WATCHERS = 60;
 const WRITES = 15;

@@ -1,11 +1,11 @@
 /** The steps that use an installation. Each reports its result, and a failure fails the process. */
 import { resolve } from 'node:path';
-import { checkEngines } from './check-engines.js';
-import { checkTypes } from './check-types.js';
-import type { Project } from './scratch-project.js';
-import { tryBundles, tryChild } from './try-embedding.js';
-import { tryOldNode } from './try-old-node.js';
-import { tryServer } from './try-server.js';
+import { checkEngines } from './check-engines.ts';
+import { checkTypes } from './check-types.ts';
+import type { Project } from './scratch-project.ts';
+import { tryBundles, tryChild } from './try-embedding.ts';
+import { tryOldNode } from './try-old-node.ts';
+import { tryServer } from './try-server.ts';
 
 /** Runs and reports one step. Resolves with whether it succeeded. */
 export async function step(what: string, work: () => unknown): Promise<boolean> {

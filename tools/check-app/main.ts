@@ -13,7 +13,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { libraryEntries, nameInOne, userName } from '../one-package/entries.js';
+import { libraryEntries, nameInOne, userName } from '../one-package/entries.ts';
 import {
   entriesOf,
   locationsOf,
@@ -22,12 +22,12 @@ import {
   publicPackages,
   readManifest,
   thirdPartyPeers,
-} from '../packages.js';
-import { publishAll } from '../release/publish.js';
-import { runProgram } from '../run-program.js';
-import { checkSize } from './check-size.js';
-import { ADD_COMMANDS, installTools, Project, type Manager } from './scratch-project.js';
-import { startRegistry, type Registry } from './registry.js';
+} from '../packages.ts';
+import { publishAll } from '../release/publish.ts';
+import { runProgram } from '../run-program.ts';
+import { checkSize } from './check-size.ts';
+import { ADD_COMMANDS, installTools, Project, type Manager } from './scratch-project.ts';
+import { startRegistry, type Registry } from './registry.ts';
 import {
   checkThoroughly,
   compile,
@@ -36,7 +36,7 @@ import {
   step,
   useCommands,
   useLibraries,
-} from './installation-checks.js';
+} from './installation-checks.ts';
 
 const CLIENT = '@zkl/client-sdk';
 const NODE_TYPES = '@types/node@26';

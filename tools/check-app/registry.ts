@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { freePort } from '../../tests/support/ports.js';
-import { runProgramSync } from '../run-program.js';
-import { VERDACCIO } from './scratch-project.js';
+import { freePort } from '../../tests/support/ports.ts';
+import { runProgramSync } from '../run-program.ts';
+import { VERDACCIO } from './scratch-project.ts';
 
 const STARTS_WITHIN_MS = 120_000;
 

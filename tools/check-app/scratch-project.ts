@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import { runProgram } from '../run-program.js';
+import { runProgram } from '../run-program.ts';
 
 /** The command of each package manager that adds dependencies. npm 12 needs permission for git. */
 export const ADD_COMMANDS = {

@@ -1,7 +1,7 @@
 import { equal, ifError, match } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { build } from 'esbuild';
-import type { Project } from './scratch-project.js';
+import type { Project } from './scratch-project.ts';
 
 /** The second run needs the data directory that the first one's child had locked. */
 export function tryChild(project: Project): void {

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nodeBinary } from '../test-matrix/node-binary.js';
+import { nodeBinary } from '../test-matrix/node-binary.ts';
 
 /** Exit code 2 tells a process manager that a restart does not help. */
 export function tryOldNode(app: string): void {

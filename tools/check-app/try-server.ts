@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { spawn } from 'cross-spawn';
-import { killProcessTree } from '../../packages/cli/src/child-process/kill-process-tree.js';
-import { freePort } from '../../tests/support/ports.js';
-import type { Project } from './scratch-project.js';
+import { killProcessTree } from '../../packages/cli/src/child-process/kill-process-tree.ts';
+import { freePort } from '../../tests/support/ports.ts';
+import type { Project } from './scratch-project.ts';
 
 const SERVES_WITHIN_MS = 120_000;
 const STOPS_WITHIN_MS = 15_000;

@@ -6,8 +6,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import open from 'open';
-import { LAB_URL } from '../../packages/simulator/src/shared/lab-link.js';
-import { buildPage } from './build-page.js';
+import { LAB_URL } from '../../packages/simulator/src/shared/lab-link.ts';
+import { buildPage } from './build-page.ts';
 
 function portOf(text: string): number {
   if (!/^\d+$/.test(text) || Number(text) > 65_535) throw new InvalidArgumentError('A port is from 0 to 65535.');

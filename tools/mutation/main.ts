@@ -8,16 +8,16 @@
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
-import { findFiles, findTestFiles, tierOf } from '../testing/tiers.js';
-import { enterCopyOfCheckout } from './checkout-copy.js';
-import { Coverage, versionOf } from './coverage.js';
-import { mutate, type Mutant } from './mutants.js';
-import { findImporters, relatedFiles } from './related-tests.js';
-import { formatReport, type Result } from './report.js';
-import { ALL_LINES, changedLines, isBelow, isMutable, overlaps, type Lines } from './select-lines.js';
-import { load, save } from './result-store.js';
-import { chooseTests, tryMutant, type Candidate, type Verdict } from './mutant-trial.js';
-import type * as Pool from './worker-pool.js';
+import { findFiles, findTestFiles, tierOf } from '../testing/tiers.ts';
+import { enterCopyOfCheckout } from './checkout-copy.ts';
+import { Coverage, versionOf } from './coverage.ts';
+import { mutate, type Mutant } from './mutants.ts';
+import { findImporters, relatedFiles } from './related-tests.ts';
+import { formatReport, type Result } from './report.ts';
+import { ALL_LINES, changedLines, isBelow, isMutable, overlaps, type Lines } from './select-lines.ts';
+import { load, save } from './result-store.ts';
+import { chooseTests, tryMutant, type Candidate, type Verdict } from './mutant-trial.ts';
+import type * as Pool from './worker-pool.ts';
 
 function positiveNumber(text: string): number {
   if (!(Number(text) > 0)) throw new InvalidArgumentError('It must be a positive number or Infinity.');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Job } from './worker-messages.js';
-import type { Outcome } from './test-worker.js';
-import { chooseTests, tryMutant, type Candidate, type Verdict } from './mutant-trial.js';
+import type { Job } from './worker-messages.ts';
+import type { Outcome } from './test-worker.ts';
+import { chooseTests, tryMutant, type Candidate, type Verdict } from './mutant-trial.ts';
 
 const candidate = (name: string, file = 'a/b.test.ts', durationMs = 1): Candidate => ({
   name,

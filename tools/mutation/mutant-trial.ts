@@ -1,6 +1,6 @@
 /** Decides whether the tests notice one mutant. */
 import { posix } from 'node:path';
-import type { PassedTest, TestWorker } from './test-worker.js';
+import type { PassedTest, TestWorker } from './test-worker.ts';
 
 export interface Candidate extends Omit<PassedTest, 'mutants'> {
   readonly file: string;

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { mutate } from './mutants.js';
+import { mutate } from './mutants.ts';
 
 const SOURCE = `(a, b) => {
   let result = 'none';

@@ -1,8 +1,8 @@
 /** Gets the mutants of source files from Stryker, and names them. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { installOnDemand } from '../install-on-demand.js';
-import { hashOf, load, save } from './result-store.js';
+import { installOnDemand } from '../install-on-demand.ts';
+import { hashOf, load, save } from './result-store.ts';
 
 type Range = Record<'start' | 'end', { readonly line: number; readonly column: number }>;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findImporters, relatedFiles } from './related-tests.js';
+import { findImporters, relatedFiles } from './related-tests.ts';
 
 test('tests beside the source come first, then changed ones, then those of its package', () => {
   const importers = new Map([

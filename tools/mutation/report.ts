@@ -1,6 +1,6 @@
 /** Prints the results of a run. */
-import type { Mutant } from './mutants.js';
-import { isBelow } from './select-lines.js';
+import type { Mutant } from './mutants.ts';
+import { isBelow } from './select-lines.ts';
 
 export interface Result {
   isKilled: boolean;

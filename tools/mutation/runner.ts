@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { TestRunner, type RunnerTestCase as Test } from 'vitest';
 import { startTests } from 'vitest/internal/browser';
-import type { Job, Report, Request } from './worker-messages.js';
+import type { Job, Report, Request } from './worker-messages.ts';
 
 /**
  * How often a test may read its mutant's switch. This ends most endless loops without the cost of a

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { ALL_LINES, changedLines, isMutable, overlaps } from './select-lines.js';
+import { ALL_LINES, changedLines, isMutable, overlaps } from './select-lines.ts';
 
 it.each(['child-process/guarded-command', 'child-process/list-processes', 'local-cluster/process/process-identity'])(
   '%s, which selects processes to kill, is never mutated',

@@ -1,7 +1,7 @@
 /** Selects the lines to mutate. */
 import { execFileSync } from 'node:child_process';
 import { posix } from 'node:path';
-import type { Mutant } from './mutants.js';
+import type { Mutant } from './mutants.ts';
 
 /** The first and the last line, counted from 1. */
 export type Lines = readonly [number, number];

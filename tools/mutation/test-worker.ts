@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import type { Plugin } from 'vitest/config';
 import { createVitest, type Vitest } from 'vitest/node';
-import { BUNDLED_FILES } from '../testing/bundle-packages.js';
-import { seededFastCheck } from '../testing/first-seed.js';
-import { PLATFORM_TAGS } from '../testing/tiers.js';
-import type { Job, Report, Request } from './worker-messages.js';
-import { processClock } from './process-clock.js';
+import { BUNDLED_FILES } from '../testing/bundle-packages.ts';
+import { seededFastCheck } from '../testing/first-seed.ts';
+import { PLATFORM_TAGS } from '../testing/tiers.ts';
+import type { Job, Report, Request } from './worker-messages.ts';
+import { processClock } from './process-clock.ts';
 
 export interface PassedTest {
   readonly name: string;

@@ -1,8 +1,8 @@
 import type { Plugin } from 'vitest/config';
-import { bundledPackages, type Rewrite } from '../testing/bundle-packages.js';
-import { projectOf } from '../testing/tiers.js';
-import { TestWorker } from './test-worker.js';
-import type { Worker } from './mutant-trial.js';
+import { bundledPackages, type Rewrite } from '../testing/bundle-packages.ts';
+import { projectOf } from '../testing/tiers.ts';
+import { TestWorker } from './test-worker.ts';
+import type { Worker } from './mutant-trial.ts';
 
 /** Runs each test file in a process that it shares only with the files that cannot disturb it. */
 export function createWorkerPool(rewrite: Rewrite): Worker {

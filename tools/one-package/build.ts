@@ -4,10 +4,10 @@
  * user waits for this build, so it calls esbuild directly and generates the types only once.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { publicPackages, readManifest } from '../packages.js';
-import { COMMANDS, libraryEntries, sourcesOf } from './entries.js';
-import { makeCode } from './make-code.js';
-import { makeTypes } from './make-types.js';
+import { publicPackages, readManifest } from '../packages.ts';
+import { COMMANDS, libraryEntries, sourcesOf } from './entries.ts';
+import { makeCode } from './make-code.ts';
+import { makeTypes } from './make-types.ts';
 
 const packages = publicPackages();
 const library = libraryEntries(packages);

@@ -6,10 +6,10 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { beforeAll, expect, test } from 'vitest';
-import { publicPackages } from '../packages.js';
-import { runProgram } from '../run-program.js';
-import { bundle } from './bundle.js';
-import { COMMANDS, libraryEntries } from './entries.js';
+import { publicPackages } from '../packages.ts';
+import { runProgram } from '../run-program.ts';
+import { bundle } from './bundle.ts';
+import { COMMANDS, libraryEntries } from './entries.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 let directory = '';

@@ -2,9 +2,9 @@ import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type BuildOptions, type Plugin } from 'esbuild';
 import { fewChunks } from '@zkl/dev-tools/client-bundle';
-import { PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build/prebuild.js';
-import { linkHelperFiles, withoutChildProgram } from '../../packages/server/build/helper-files.js';
-import { nameInOne, type Entry } from './entries.js';
+import { PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build/prebuild.ts';
+import { linkHelperFiles, withoutChildProgram } from '../../packages/server/build/helper-files.ts';
+import { nameInOne, type Entry } from './entries.ts';
 
 /** The client also runs in browsers, and passes through the parsers of its users' bundlers. */
 const CLIENT_TARGET = { target: 'es2022' } as const satisfies BuildOptions;

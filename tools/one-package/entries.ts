@@ -1,5 +1,5 @@
-import { CHILD } from '../../packages/server/build/helper-files.js';
-import { thirdPartyPeers, type Manifest } from '../packages.js';
+import { CHILD } from '../../packages/server/build/helper-files.ts';
+import { thirdPartyPeers, type Manifest } from '../packages.ts';
 
 /** An entry point that users import, or a command. */
 export interface Entry {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { runProgram } from '../run-program.js';
+import { runProgram } from '../run-program.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 

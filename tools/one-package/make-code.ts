@@ -2,10 +2,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { writeLicenses } from '@zkl/dev-tools/client-bundle';
 import { toCommonJs } from '@zkl/dev-tools/commonjs';
-import { prebuildConsole } from '../../packages/console/src/build/prebuild.js';
-import { CHILD, writeHelperFiles } from '../../packages/server/build/helper-files.js';
-import { bundle, CLIENT_SOURCES, type BundledFile } from './bundle.js';
-import type { Entry } from './entries.js';
+import { prebuildConsole } from '../../packages/console/src/build/prebuild.ts';
+import { CHILD, writeHelperFiles } from '../../packages/server/build/helper-files.ts';
+import { bundle, CLIENT_SOURCES, type BundledFile } from './bundle.ts';
+import type { Entry } from './entries.ts';
 
 /**
  * Bundles all packages as ES modules into `dist/esm`, and the importable entry points also as

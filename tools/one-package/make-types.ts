@@ -2,7 +2,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { join, posix, sep } from 'node:path';
 import { emitDeclarations, PROJECT_FILE } from '@zkl/dev-tools/declarations';
 import { build } from 'tsup';
-import { nameInOne, userName, type Entry } from './entries.js';
+import { nameInOne, userName, type Entry } from './entries.ts';
 
 /** Holds the declarations of all source files until they are bundled. */
 const LOOSE = 'dist/loose';

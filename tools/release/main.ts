@@ -2,7 +2,7 @@
  * Prepares a release: `npm run release -- 0.14.0`. It updates the files, commits and tags. It does
  * not push or publish, but prints how to.
  */
-import { release } from './release.js';
+import { release } from './release.ts';
 
 const [version, ...rest] = process.argv.slice(2);
 if (version === undefined || version.startsWith('-') || rest.length > 0) {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
-import { publishMissing } from './publish.js';
+import { publishMissing } from './publish.ts';
 
 interface Refusal {
   readonly status: number;

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { publicPackages, readManifest, unpack, type Manifest } from '../packages.js';
-import { runProgram } from '../run-program.js';
+import { publicPackages, readManifest, unpack, type Manifest } from '../packages.ts';
+import { runProgram } from '../run-program.ts';
 
 /** `hidden`: the registry has accepted the version earlier, but does not show it yet. */
 type Outcome = 'published' | 'exists' | 'hidden' | 'failed';

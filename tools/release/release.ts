@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { runProgramSync } from '../run-program.js';
+import { runProgramSync } from '../run-program.ts';
 
 /** The part of semver that this file uses. The package has no types. */
 interface Semver {

@@ -1,8 +1,8 @@
 /** The builds that users install, and the file that an import loads in each. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { libraryEntries, nameInOne } from '../one-package/entries.js';
-import { publicPackages } from '../packages.js';
+import { libraryEntries, nameInOne } from '../one-package/entries.ts';
+import { publicPackages } from '../packages.ts';
 
 export const ROOT = join(import.meta.dirname, '../..');
 

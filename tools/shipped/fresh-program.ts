@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { PROGRAM_BUILD } from '@zkl/dev-tools/fresh-program';
 import { build, type Plugin } from 'esbuild';
-import { builtFile, ROOT, type Build } from './builds.js';
+import { builtFile, ROOT, type Build } from './builds.ts';
 
 const shipped = process.env['SHIPPED_BUILD'] as Build;
 

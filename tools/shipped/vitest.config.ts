@@ -5,9 +5,9 @@
  */
 import { join } from 'node:path';
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
-import { QuietReporter, SummaryReporter } from '../testing/reporter.js';
-import { PLATFORM_TAGS } from '../testing/tiers.js';
-import { BUILDS, builtFile, ROOT, type Build } from './builds.js';
+import { QuietReporter, SummaryReporter } from '../testing/reporter.ts';
+import { PLATFORM_TAGS } from '../testing/tiers.ts';
+import { BUILDS, builtFile, ROOT, type Build } from './builds.ts';
 
 const REPLACED_IN_TESTS = new Map([
   ['@zkl/dev-tools/fresh-program', 'tools/shipped/fresh-program.ts'],

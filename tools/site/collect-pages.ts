@@ -1,7 +1,7 @@
 /** Turns the README and everything that it links to into the input files of VitePress. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { withoutCode } from '../tidy/doc-links.js';
+import { withoutCode } from '../tidy/doc-links.ts';
 
 const IMAGE = /\.(?:png|svg|gif|jpg)$/;
 const LINK_TARGET = /(?<=\]\()[^)\s]+(?=\))/g;

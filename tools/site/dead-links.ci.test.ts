@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findDeadLinks } from './dead-links.js';
+import { findDeadLinks } from './dead-links.ts';
 
 function check(html: string): string[] {
   const files: Record<string, string> = { 'index.html': '<h2 id="use">', 'guide/a.html': html, 'a.png': '' };

@@ -1,7 +1,7 @@
 /** `npm run site`: the documentation, the API reference and the lab as static pages. */
 import { Command, InvalidArgumentError } from 'commander';
 import { cpSync, rmSync } from 'node:fs';
-import { buildSite } from './build-site.js';
+import { buildSite } from './build-site.ts';
 
 const DEFAULT_OUT = '_site';
 

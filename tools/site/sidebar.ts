@@ -1,7 +1,7 @@
 /** Derives the sidebar from docs/README.md, which is the only list of pages. */
 import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { findTarget, pathOnSite, plainText } from './collect-pages.js';
+import { findTarget, pathOnSite, plainText } from './collect-pages.ts';
 
 /** The subset of VitePress's type that is used here. `text` is HTML. */
 export interface SidebarItem {

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { runProgramSync } from '../run-program.js';
+import { runProgramSync } from '../run-program.ts';
 
 /**
  * The path of a Node.js binary of this major version: the running one if it matches, and otherwise

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { importFewFiles } from './bundle-packages.js';
+import { importFewFiles } from './bundle-packages.ts';
 
 it('a test of one module needs no bundle, but a test that starts a server does', () => {
   expect(importFewFiles(['packages/client-sdk/src/engine/codec/byte-slab.test.ts'])).toBe(true);

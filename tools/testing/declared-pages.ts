@@ -7,7 +7,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect } from 'vitest';
-import { undeclaredPages } from './undeclared-pages.js';
+import { undeclaredPages } from './undeclared-pages.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const fromRoot = (path: string): string => relative(ROOT, path).replaceAll(sep, '/');

@@ -1,7 +1,7 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { chooseFirstSeed, type TestRun } from './first-seed.js';
+import { chooseFirstSeed, type TestRun } from './first-seed.ts';
 
 const DAY_MS = 86_400_000;
 const seedOf = (run: Partial<TestRun>): number => chooseFirstSeed({ mode: 'quick', env: {}, nowMs: 0, ...run });

@@ -4,7 +4,7 @@
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { afterAll, aroundEach, expect } from 'vitest';
-import { progressFileOf } from './watchdog.js';
+import { progressFileOf } from './watchdog.ts';
 
 const descriptor = openSync(progressFileOf(expect.getState().testPath!), 'w');
 const running = new Set<{ readonly fullTestName: string }>();

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ProgressReporter } from './reporter.js';
+import { ProgressReporter } from './reporter.ts';
 
 it('a run prints its progress every 15 s until it ends, also while no file ends', () => {
   vi.useFakeTimers();

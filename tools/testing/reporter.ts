@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import type { RunnerTask } from 'vitest';
 import { DefaultReporter, type Reporter, type TestCase, type TestModule } from 'vitest/node';
-import { PLATFORM_TAGS, SLOW_TAG } from './tiers.js';
+import { PLATFORM_TAGS, SLOW_TAG } from './tiers.ts';
 
 const SLOWEST_FILES = 10;
 const PROGRESS_EVERY_MS = 15_000;

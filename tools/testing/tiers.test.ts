@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { findTestFiles, projectOf, runsIn, tierOf } from './tiers.js';
+import { findTestFiles, projectOf, runsIn, tierOf } from './tiers.ts';
 
 it.each([
   ['packages/new/src/new.test.ts', 'quick', ['quick', 'quick+slow', 'quick+ci', 'nightly']],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { undeclaredPages } from './undeclared-pages.js';
+import { undeclaredPages } from './undeclared-pages.ts';
 
 test.each([
   ['tests/cli/a.test.ts', 'docs/tour.md'],

@@ -1,7 +1,7 @@
 /** Compares the pages that a test has read with the `testData` in its project's `project.json`. */
 import { existsSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { tierOf } from './tiers.js';
+import { tierOf } from './tiers.ts';
 
 /** Files outside the repository, and those that are installed or generated in it. */
 const NO_PAGE = /^\.\.\/|^\w:|(?:^|\/)(?:node_modules|dist|reports|course-work)\//;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { directoryCycleFindings } from './directory-cycles.js';
+import { directoryCycleFindings } from './directory-cycles.ts';
 
 it('sibling directories that import each other are a cycle, also through different files', () => {
   const file = (path: string, specifier?: string) => ({

@@ -1,6 +1,6 @@
 /** The rule on import cycles between directories. Oxlint reports those between files. */
 import { posix } from 'node:path';
-import { isCode, isTest, type Finding, type SourceFile } from './repository.js';
+import { isCode, isTest, type Finding, type SourceFile } from './repository.ts';
 
 const IMPORT = /^(?:import|export)\s(?:[^'"]*?\sfrom\s)?'(\.{1,2}\/[^']+)'/gm;
 

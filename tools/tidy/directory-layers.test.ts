@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { importsAgainstLayers } from './directory-layers.js';
+import { importsAgainstLayers } from './directory-layers.ts';
 
 const findings = (path: string, specifier: string, name = 'server') =>
   importsAgainstLayers({

@@ -1,8 +1,8 @@
 /** The rule that keeps the directories of the server and of the client in their layers. */
 import { posix } from 'node:path';
 import { directoryLayers } from '../layers.mjs';
-import { findImports } from './import-rules.js';
-import { isCode, isTest, type Finding, type SourceFile } from './repository.js';
+import { findImports } from './import-rules.ts';
+import { isCode, isTest, type Finding, type SourceFile } from './repository.ts';
 
 /**
  * Type imports count too. Tests are exempt, because they may drive a layer through a whole server.

@@ -1,6 +1,6 @@
 /** Rules on where documents lead: every link and every path of a page has to exist. */
 import { posix } from 'node:path';
-import { isGenerated, type Finding, type SourceFile } from './repository.js';
+import { isGenerated, type Finding, type SourceFile } from './repository.ts';
 
 const link = /(?<!!)\[[^\]]*\]\((?<target>[^)\s]+)\)/g;
 /** A page that a comment, a message or a package's README names by its path from the root. */

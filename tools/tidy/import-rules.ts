@@ -5,8 +5,8 @@
 import { builtinModules } from 'node:module';
 import { posix } from 'node:path';
 import { layers, pureFolders } from '../layers.mjs';
-import { isPure } from './text-rules.js';
-import { isCode, isTest, isTestHelper, type Finding, type SourceFile, type Workspace } from './repository.js';
+import { isPure } from './text-rules.ts';
+import { isCode, isTest, isTestHelper, type Finding, type SourceFile, type Workspace } from './repository.ts';
 
 type Import = { readonly specifier: string; readonly line: number };
 

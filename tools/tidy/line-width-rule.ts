@@ -1,5 +1,5 @@
 /** The rule on wide text: prose in pages and comments wraps at 100 columns. */
-import { isGenerated, type Finding, type SourceFile } from './repository.js';
+import { isGenerated, type Finding, type SourceFile } from './repository.ts';
 
 const columnsMax = 100;
 

@@ -1,5 +1,5 @@
 /** Rules on the lock file, so that `npm ci` works everywhere and against any registry. */
-import type { Finding } from './repository.js';
+import type { Finding } from './repository.ts';
 
 type LockEntry = {
   readonly version?: string;

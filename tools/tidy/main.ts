@@ -1,13 +1,13 @@
 /** `npm run tidy`: what neither compiler nor linter looks at. */
 import { existsSync } from 'node:fs';
-import { importsAgainstLayers } from './directory-layers.js';
-import { brokenLinks } from './doc-links.js';
-import { directoryCycleFindings } from './directory-cycles.js';
-import { dependenciesOutsideLayers, escapingImports, undeclaredImports } from './import-rules.js';
-import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lockfile-rules.js';
-import { findWorkspaces, readRepository, type Finding } from './repository.js';
-import { textRules } from './text-rules.js';
-import { wideLines } from './line-width-rule.js';
+import { importsAgainstLayers } from './directory-layers.ts';
+import { brokenLinks } from './doc-links.ts';
+import { directoryCycleFindings } from './directory-cycles.ts';
+import { dependenciesOutsideLayers, escapingImports, undeclaredImports } from './import-rules.ts';
+import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lockfile-rules.ts';
+import { findWorkspaces, readRepository, type Finding } from './repository.ts';
+import { textRules } from './text-rules.ts';
+import { wideLines } from './line-width-rule.ts';
 
 const files = readRepository(process.cwd());
 const workspaces = findWorkspaces(files);

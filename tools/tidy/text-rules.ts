@@ -1,7 +1,7 @@
 /** Rules on the text of single files. */
 import { pureFolders } from '../layers.mjs';
-import { tierOf } from '../testing/tiers.js';
-import { findLines, isGenerated, isTest, isTestHelper, type Finding, type SourceFile } from './repository.js';
+import { tierOf } from '../testing/tiers.ts';
+import { findLines, isGenerated, isTest, isTestHelper, type Finding, type SourceFile } from './repository.ts';
 
 const readmeLinesMax = 150;
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { anchorsOf, brokenLinks } from './doc-links.js';
-import { dependenciesOutsideLayers, escapingImports, findImports, undeclaredImports } from './import-rules.js';
-import { missingOptionalDependencies, resolvedAddresses } from './lockfile-rules.js';
-import type { SourceFile, Workspace } from './repository.js';
-import { textRules } from './text-rules.js';
-import { wideLines } from './line-width-rule.js';
+import { anchorsOf, brokenLinks } from './doc-links.ts';
+import { dependenciesOutsideLayers, escapingImports, findImports, undeclaredImports } from './import-rules.ts';
+import { missingOptionalDependencies, resolvedAddresses } from './lockfile-rules.ts';
+import type { SourceFile, Workspace } from './repository.ts';
+import { textRules } from './text-rules.ts';
+import { wideLines } from './line-width-rule.ts';
 
 const core = 'packages/consensus/src/core/core.ts';
 const messages = (file: SourceFile): string[] => textRules.flatMap((rule) => rule(file)).map(({ message }) => message);

@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import { SdkClients } from '../sdk-load/clients.js';
-import { emit, parseArguments } from '../sdk-load/protocol.js';
+import { SdkClients } from '../sdk-load/clients.ts';
+import { emit, parseArguments } from '../sdk-load/protocol.ts';
 
 /** The default, and a short one. */
 const SESSION_TIMEOUTS_MS = [10_000, 2_000];

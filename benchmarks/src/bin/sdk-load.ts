@@ -2,14 +2,14 @@
  * The load generator on zkl's SDK. Like those of the peers (`benchmarks/foreign`), it takes
  * key=value arguments, prints one JSON object per line, and exits when its standard input ends.
  */
-import { SdkClients } from '../sdk-load/clients.js';
-import { runFill } from '../sdk-load/fill.js';
-import { runDeploy, runExpiry } from '../sdk-load/fleet.js';
-import { runFlow } from '../sdk-load/steady-writer.js';
-import { runIdle } from '../sdk-load/idle.js';
-import { runLoad } from '../sdk-load/load.js';
-import { parseArguments, onInputEnd } from '../sdk-load/protocol.js';
-import { runWatch } from '../sdk-load/watch.js';
+import { SdkClients } from '../sdk-load/clients.ts';
+import { runFill } from '../sdk-load/fill.ts';
+import { runDeploy, runExpiry } from '../sdk-load/fleet.ts';
+import { runFlow } from '../sdk-load/steady-writer.ts';
+import { runIdle } from '../sdk-load/idle.ts';
+import { runLoad } from '../sdk-load/load.ts';
+import { parseArguments, onInputEnd } from '../sdk-load/protocol.ts';
+import { runWatch } from '../sdk-load/watch.ts';
 
 const modes = {
   load: runLoad,

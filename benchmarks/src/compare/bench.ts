@@ -1,12 +1,12 @@
 import { join } from 'node:path';
-import { Generator, type GeneratorArgs, type GeneratorEvent } from './generators/generator.js';
-import type { KeptResources } from './kept-resources.js';
-import type { Metrics, Round } from './results.js';
-import { laterWarmupSeconds, type Settings } from './settings.js';
-import { Cluster } from './systems/cluster.js';
-import { productOf, type Launch, type ServerKind, type SystemName } from './systems/system.js';
-import { usageOf } from './systems/usage.js';
-import type { Toolbox } from './toolbox.js';
+import { Generator, type GeneratorArgs, type GeneratorEvent } from './generators/generator.ts';
+import type { KeptResources } from './kept-resources.ts';
+import type { Metrics, Round } from './results.ts';
+import { laterWarmupSeconds, type Settings } from './settings.ts';
+import { Cluster } from './systems/cluster.ts';
+import { productOf, type Launch, type ServerKind, type SystemName } from './systems/system.ts';
+import { usageOf } from './systems/usage.ts';
+import type { Toolbox } from './toolbox.ts';
 
 /** The context of a run, which every row receives. */
 export interface Bench {

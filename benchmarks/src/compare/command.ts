@@ -1,15 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { isInHistory } from '../../../tests/upgrade/release-source.js';
-import { compare } from './compare.js';
-import type { PeerOptions } from './peers/find-peers.js';
-import { summaryTable } from './report/tables.js';
-import { writeReport } from './report/write-report.js';
-import type { Results } from './results.js';
-import { defaultNames, otherNames } from './rows/all-groups.js';
-import { fullSettings, quickSettings, type Settings } from './settings.js';
-import { PRODUCTS, type SystemName } from './systems/system.js';
+import { isInHistory } from '../../../tests/upgrade/release-source.ts';
+import { compare } from './compare.ts';
+import type { PeerOptions } from './peers/find-peers.ts';
+import { summaryTable } from './report/tables.ts';
+import { writeReport } from './report/write-report.ts';
+import type { Results } from './results.ts';
+import { defaultNames, otherNames } from './rows/all-groups.ts';
+import { fullSettings, quickSettings, type Settings } from './settings.ts';
+import { PRODUCTS, type SystemName } from './systems/system.ts';
 
 interface Flags extends PeerOptions {
   readonly rows?: readonly string[];

@@ -1,19 +1,19 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Bench, WarmServers } from './bench.js';
-import { KeptResources } from './kept-resources.js';
-import { currentLoad, describeMachine } from './machine.js';
-import type { Say } from './peers/packages.js';
-import { findPeers, type PeerOptions } from './peers/find-peers.js';
-import { elapsedMinutes, planTurns, type Turn } from './remaining-rounds.js';
-import { formatNumber, summaryTable, terminalTable } from './report/tables.js';
-import { writeReport } from './report/write-report.js';
-import type { Results, Round } from './results.js';
-import type { Settings } from './settings.js';
-import type { Cluster } from './systems/cluster.js';
-import { flushDisk } from './systems/flush-disk.js';
-import { productOf, type SystemName } from './systems/system.js';
-import { Toolbox } from './toolbox.js';
+import type { Bench, WarmServers } from './bench.ts';
+import { KeptResources } from './kept-resources.ts';
+import { currentLoad, describeMachine } from './machine.ts';
+import type { Say } from './peers/packages.ts';
+import { findPeers, type PeerOptions } from './peers/find-peers.ts';
+import { elapsedMinutes, planTurns, type Turn } from './remaining-rounds.ts';
+import { formatNumber, summaryTable, terminalTable } from './report/tables.ts';
+import { writeReport } from './report/write-report.ts';
+import type { Results, Round } from './results.ts';
+import type { Settings } from './settings.ts';
+import type { Cluster } from './systems/cluster.ts';
+import { flushDisk } from './systems/flush-disk.ts';
+import { productOf, type SystemName } from './systems/system.ts';
+import { Toolbox } from './toolbox.ts';
 
 /** Options of `bench compare`. */
 export interface CompareOptions extends PeerOptions {

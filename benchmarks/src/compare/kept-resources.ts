@@ -1,4 +1,4 @@
-import type { SystemName } from './systems/system.js';
+import type { SystemName } from './systems/system.ts';
 
 /** Holds one resource per system from turn to turn, because it takes long to prepare. */
 export class KeptResources<T extends AsyncDisposable> implements AsyncDisposable {

@@ -1,8 +1,8 @@
-import { systemsToRepeat } from './undecided-rows.js';
-import type { Results } from './results.js';
-import { groupsOfRound } from './rows/all-groups.js';
-import type { RowGroup } from './rows/row-group.js';
-import type { SystemName } from './systems/system.js';
+import { systemsToRepeat } from './undecided-rows.ts';
+import type { Results } from './results.ts';
+import { groupsOfRound } from './rows/all-groups.ts';
+import type { RowGroup } from './rows/row-group.ts';
+import type { SystemName } from './systems/system.ts';
 
 /** One system measures one group. */
 export interface Turn {

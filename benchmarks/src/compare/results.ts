@@ -1,6 +1,6 @@
-import type { Machine } from './machine.js';
-import type { Settings } from './settings.js';
-import type { SystemName } from './systems/system.js';
+import type { Machine } from './machine.ts';
+import type { Settings } from './settings.ts';
+import type { SystemName } from './systems/system.ts';
 
 /** The figures of one row, by name. `rate` is per second, and durations default to milliseconds. */
 export type Metrics = Readonly<Record<string, number>>;

@@ -1,10 +1,10 @@
-import { Cleanup } from '../cleanup.js';
-import type { Peers } from './peers/find-peers.js';
-import { etcdServers } from './systems/etcd.js';
-import { PEERS, type Launch, type ServerKind, type SystemName } from './systems/system.js';
-import { buildZklPrograms, type ZklPrograms } from './systems/zkl-programs.js';
-import { zklServers } from './systems/zkl.js';
-import { zookeeperServers } from './systems/zookeeper.js';
+import { Cleanup } from '../cleanup.ts';
+import type { Peers } from './peers/find-peers.ts';
+import { etcdServers } from './systems/etcd.ts';
+import { PEERS, type Launch, type ServerKind, type SystemName } from './systems/system.ts';
+import { buildZklPrograms, type ZklPrograms } from './systems/zkl-programs.ts';
+import { zklServers } from './systems/zkl.ts';
+import { zookeeperServers } from './systems/zookeeper.ts';
 
 /** The servers and load generators of a run. zkl's are bundled once, and removed at the end. */
 export class Toolbox implements AsyncDisposable {

@@ -1,4 +1,4 @@
-import { pageLines, type PageLine } from './report/page-lines.js';
+import { pageLines, type PageLine } from './report/page-lines.ts';
 import {
   bestOfPeers,
   includesOne,
@@ -8,8 +8,8 @@ import {
   verdictOf,
   type Results,
   type Spread,
-} from './results.js';
-import { PEERS, type SystemName } from './systems/system.js';
+} from './results.ts';
+import { PEERS, type SystemName } from './systems/system.ts';
 
 /** Runs of the same code have differed by almost this factor. */
 const CLOSE_FACTOR = 1.5;

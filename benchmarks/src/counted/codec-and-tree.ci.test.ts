@@ -8,7 +8,7 @@ import {
   type ClientCommand,
 } from '@zkl/wire';
 import { expect, test } from 'vitest';
-import { allocatedBytes } from './allocated-bytes.js';
+import { allocatedBytes } from './allocated-bytes.ts';
 
 const BLOCK = 64;
 const value = new Uint8Array(256).fill(122);

@@ -6,20 +6,20 @@ import type { ProcessCluster } from '@zkl/cli/cluster';
 import type { Client } from '@zkl/client-sdk';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { InvalidArgumentError } from 'commander';
-import { buildProgram } from '../../../tests/build/build-program.js';
-import { until } from '../../../tests/support/until.js';
-import { withCluster } from '../bench-cluster.js';
-import { Generator } from '../compare/generators/generator.js';
-import { Fleet } from '../fleet/fleet.js';
-import { dialerOf } from '../limits/zookeeper-session.js';
-import { builtSdk } from '../locks/built-sdk.js';
-import { Cleanup } from '../cleanup.js';
-import { EventLoopProbe } from '../event-loop-probe.js';
-import { LOAD_SCENES } from './load-scenes.js';
-import type { Run, Scene } from './scene.js';
-import { SESSION_SCENES } from './session-scenes.js';
-import { WATCH_SCENES } from './watch-scenes.js';
-import { WRITE_SCENES } from './write-scenes.js';
+import { buildProgram } from '../../../tests/build/build-program.ts';
+import { until } from '../../../tests/support/until.ts';
+import { withCluster } from '../bench-cluster.ts';
+import { Generator } from '../compare/generators/generator.ts';
+import { Fleet } from '../fleet/fleet.ts';
+import { dialerOf } from '../limits/zookeeper-session.ts';
+import { builtSdk } from '../locks/built-sdk.ts';
+import { Cleanup } from '../cleanup.ts';
+import { EventLoopProbe } from '../event-loop-probe.ts';
+import { LOAD_SCENES } from './load-scenes.ts';
+import type { Run, Scene } from './scene.ts';
+import { SESSION_SCENES } from './session-scenes.ts';
+import { WATCH_SCENES } from './watch-scenes.ts';
+import { WRITE_SCENES } from './write-scenes.ts';
 
 /** Options of `bench turns`. */
 export interface BenchTurnsOptions {

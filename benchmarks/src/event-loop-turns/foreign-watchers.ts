@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { FRAME_HEAD_BYTES, FRAME_MESSAGE, FrameCutter, writeFrameHead } from '@zkl/wire';
 import { connectRawClient, requests } from '@zkl/zookeeper/testing';
-import type { Watcher } from '../fleet/fleet.js';
-import type { Run } from './scene.js';
+import type { Watcher } from '../fleet/fleet.ts';
+import type { Run } from './scene.ts';
 
 interface JsonResponse {
   readonly batch?: { readonly events?: readonly unknown[]; readonly snapshot?: unknown };

@@ -4,9 +4,9 @@ import { Writable } from 'node:stream';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { createClient } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
-import { until } from '../../../tests/support/until.js';
-import { policyWith } from '../benchmark-policy.js';
-import { fill, type Scene } from './scene.js';
+import { until } from '../../../tests/support/until.ts';
+import { policyWith } from '../benchmark-policy.ts';
+import { fill, type Scene } from './scene.ts';
 
 const DAY_MS = 86_400_000;
 

@@ -2,9 +2,9 @@ import type { Socket } from 'node:net';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import type { Client, Session } from '@zkl/client-sdk';
 import pLimit from 'p-limit';
-import { scatteredName } from '../fleet/fleet-events.js';
-import type { Fleet, Watcher } from '../fleet/fleet.js';
-import type { Cleanup } from '../cleanup.js';
+import { scatteredName } from '../fleet/fleet-events.ts';
+import type { Fleet, Watcher } from '../fleet/fleet.ts';
+import type { Cleanup } from '../cleanup.ts';
 
 /** What one run of a scene works with. The runs of a scene share their cluster. */
 export interface Run {

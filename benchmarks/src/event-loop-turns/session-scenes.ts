@@ -1,5 +1,5 @@
-import { prepareExpiry } from '../fleet/fleet-events.js';
-import { fill, type Scene } from './scene.js';
+import { prepareExpiry } from '../fleet/fleet-events.ts';
+import { fill, type Scene } from './scene.ts';
 
 /** The longest that a server grants by default. */
 const LONG_TIMEOUT_MS = 120_000;

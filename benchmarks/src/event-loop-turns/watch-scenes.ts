@@ -1,7 +1,7 @@
-import { prepareDeploy, scatteredName } from '../fleet/fleet-events.js';
-import { untilDelivered, type Watcher } from '../fleet/fleet.js';
-import { watchInJson, watchInZooKeeper } from './foreign-watchers.js';
-import { fill, type Run, type Scene } from './scene.js';
+import { prepareDeploy, scatteredName } from '../fleet/fleet-events.ts';
+import { untilDelivered, type Watcher } from '../fleet/fleet.ts';
+import { watchInJson, watchInZooKeeper } from './foreign-watchers.ts';
+import { fill, type Run, type Scene } from './scene.ts';
 
 const CONCURRENT_SETS = 100;
 

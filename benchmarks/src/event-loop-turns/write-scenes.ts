@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { fill, type Scene } from './scene.js';
+import { fill, type Scene } from './scene.ts';
 
 const SUBTREE_ZNODES = 1_000;
 

@@ -1,18 +1,18 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { withCluster } from '../bench-cluster.js';
-import { bundlerOf } from '../compare/systems/zkl-programs.js';
-import { Cleanup } from '../cleanup.js';
-import { BULK_FEATURES } from './bulk-features.js';
-import { CALL_FEATURES, PLAIN } from './call-features.js';
-import type { Sdk } from './callers.js';
-import { openCountingLink } from './counting-link.js';
-import type { Feature } from './feature.js';
-import { reportOf, type Cell, type Clock } from './gap-report.js';
-import { INTERFACES, offeredNames, type InterfaceName, type Programs } from './interfaces.js';
-import { measure, type Cost, type Stage } from './measure.js';
-import { RECIPE_FEATURES } from './recipe-features.js';
+import { withCluster } from '../bench-cluster.ts';
+import { bundlerOf } from '../compare/systems/zkl-programs.ts';
+import { Cleanup } from '../cleanup.ts';
+import { BULK_FEATURES } from './bulk-features.ts';
+import { CALL_FEATURES, PLAIN } from './call-features.ts';
+import type { Sdk } from './callers.ts';
+import { openCountingLink } from './counting-link.ts';
+import type { Feature } from './feature.ts';
+import { reportOf, type Cell, type Clock } from './gap-report.ts';
+import { INTERFACES, offeredNames, type InterfaceName, type Programs } from './interfaces.ts';
+import { measure, type Cost, type Stage } from './measure.ts';
+import { RECIPE_FEATURES } from './recipe-features.ts';
 
 interface FeaturesOptions {
   readonly rows?: readonly string[] | undefined;

@@ -3,8 +3,8 @@ import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { WatchScope } from '@zkl/protocol';
 import { requests } from '@zkl/zookeeper/testing';
-import { changeChildren, childrenHave, countOf, createChildren, createTree, hasNoChildren } from './feature.js';
-import { hexOf, linesOf, NEW_BYTES, NEW_VALUE, VALUE, type Feature, type Scene } from './feature.js';
+import { changeChildren, childrenHave, countOf, createChildren, createTree, hasNoChildren } from './feature.ts';
+import { hexOf, linesOf, NEW_BYTES, NEW_VALUE, VALUE, type Feature, type Scene } from './feature.ts';
 
 const READ = { shape: 'bulk', work: [0, 1], prepare: createChildren } as const;
 const READ_TREE = { ...READ, prepare: createTree } as const;

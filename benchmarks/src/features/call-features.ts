@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import { Consistency, CreateMode, WatchScope } from '@zkl/protocol';
 import { OPEN_ACL } from '@zkl/wire';
 import { CREATE_FLAGS, requests, WATCHER_TYPE } from '@zkl/zookeeper/testing';
-import { changeChildren, childrenHave, countOf, createChildren, hasNoChildren, hexOf, textOf } from './feature.js';
-import { HOUR_MS, NEW_BYTES, NEW_VALUE, VALUE, type Feature, type Scene } from './feature.js';
-import type { Callers } from './callers.js';
+import { changeChildren, childrenHave, countOf, createChildren, hasNoChildren, hexOf, textOf } from './feature.ts';
+import { HOUR_MS, NEW_BYTES, NEW_VALUE, VALUE, type Feature, type Scene } from './feature.ts';
+import type { Callers } from './callers.ts';
 
 const WRITE = { shape: 'concurrent', work: [1, 0], check: childrenHave(NEW_VALUE) } as const;
 const OVERWRITE = { ...WRITE, prepare: createChildren } as const;

@@ -2,7 +2,7 @@ import type { Client as RpcClient } from '@connectrpc/connect';
 import type { Client, Session } from '@zkl/client-sdk';
 import * as protocol from '@zkl/protocol';
 import type { RawRequest } from '@zkl/zookeeper/testing';
-import type * as SdkModule from './sdk.js';
+import type * as SdkModule from './sdk.ts';
 
 export type Sdk = typeof SdkModule;
 

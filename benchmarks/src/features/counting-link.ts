@@ -1,7 +1,7 @@
-import { LinkProxy } from '../../../tests/robustness/network/link-proxy.js';
-import { Path } from '../../../tests/robustness/network/path.js';
-import { Random } from '../../../tests/robustness/workload/random.js';
-import type { Cleanup } from '../cleanup.js';
+import { LinkProxy } from '../../../tests/robustness/network/link-proxy.ts';
+import { Path } from '../../../tests/robustness/network/path.ts';
+import { Random } from '../../../tests/robustness/workload/random.ts';
+import type { Cleanup } from '../cleanup.ts';
 
 const ONE_WAY_MS = 10;
 

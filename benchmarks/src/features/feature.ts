@@ -1,6 +1,6 @@
 import type { Client } from '@zkl/client-sdk';
-import type { Cleanup } from '../cleanup.js';
-import type { Callers, Sdk } from './callers.js';
+import type { Cleanup } from '../cleanup.ts';
+import type { Callers, Sdk } from './callers.ts';
 
 /** The value of every znode. */
 export const VALUE = 'v'.repeat(256);

@@ -1,7 +1,7 @@
-import { PLAIN } from './call-features.js';
-import type { Feature } from './feature.js';
-import type { InterfaceName } from './interfaces.js';
-import type { Cost } from './measure.js';
+import { PLAIN } from './call-features.ts';
+import type { Feature } from './feature.ts';
+import type { InterfaceName } from './interfaces.ts';
+import type { Cost } from './measure.ts';
 
 export const CLOCKS = ['time', 'cpu', 'servers'] as const;
 export type Clock = (typeof CLOCKS)[number];

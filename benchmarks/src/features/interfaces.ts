@@ -7,9 +7,9 @@ import { promisify } from 'node:util';
 import { createClient, type Interceptor, type Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { connectRawClient, OP, requests } from '@zkl/zookeeper/testing';
-import type { Cleanup } from '../cleanup.js';
-import { SERVICES, type Callers, type Sdk } from './callers.js';
-import type { Feature, Scene } from './feature.js';
+import type { Cleanup } from '../cleanup.ts';
+import { SERVICES, type Callers, type Sdk } from './callers.ts';
+import type { Feature, Scene } from './feature.ts';
 
 const OPCODE_NAMES = new Map<number, string>(Object.entries(OP).map(([name, op]) => [op, `ZooKeeper ${name}`]));
 

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import type { Client } from '@zkl/client-sdk';
-import { eventually } from '../../../tests/support/until.js';
-import { Cleanup } from '../cleanup.js';
-import type { Feature, Scene } from './feature.js';
-import type { Programs } from './interfaces.js';
+import { eventually } from '../../../tests/support/until.ts';
+import { Cleanup } from '../cleanup.ts';
+import type { Feature, Scene } from './feature.ts';
+import type { Programs } from './interfaces.ts';
 
 /** The cost of doing a feature's work once. */
 export interface Cost {

@@ -1,7 +1,7 @@
 /** The recipes. A row of waiters queues them all at once, and counts the handovers as steps. */
 import { basename } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { until } from '../../../tests/support/until.js';
+import { until } from '../../../tests/support/until.ts';
 import {
   childrenHave,
   createChildren,
@@ -11,7 +11,7 @@ import {
   VALUE,
   type Feature,
   type Scene,
-} from './feature.js';
+} from './feature.ts';
 
 const FREE = { shape: 'concurrent', work: [2, 0] } as const;
 const WAITERS = { shape: 'serial', work: [1, 0] } as const;

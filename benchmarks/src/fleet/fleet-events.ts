@@ -3,9 +3,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import type { Command } from '@zkl/wire';
 import pLimit from 'p-limit';
-import { until } from '../../../tests/support/until.js';
-import type { CountingStream } from './counting-stream.js';
-import { untilDelivered, type Fleet } from './fleet.js';
+import { until } from '../../../tests/support/until.ts';
+import type { CountingStream } from './counting-stream.ts';
+import { untilDelivered, type Fleet } from './fleet.ts';
 
 export const EPHEMERALS_PER_SESSION = 1_000;
 /** ZooKeeper grants no less than 4 s. */

@@ -2,8 +2,8 @@ import { createHash, randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Command, SessionId, Zxid } from '@zkl/wire';
 import pLimit from 'p-limit';
-import { until } from '../../../tests/support/until.js';
-import { CountingStream } from './counting-stream.js';
+import { until } from '../../../tests/support/until.ts';
+import { CountingStream } from './counting-stream.ts';
 
 /** What a watcher has received. */
 export type Watcher = Pick<CountingStream, 'events' | 'isReset' | 'hasEnded'>;

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import nodeTls from 'node:tls';
 import type { ProcessCluster } from '@zkl/cli/cluster';
-import { until } from '../../../tests/support/until.js';
-import { serverCpuMs, withCluster } from '../bench-cluster.js';
-import { builtSdk } from '../locks/built-sdk.js';
-import { Cleanup } from '../cleanup.js';
-import { takePeakMiB } from '../memory/peak-memory.js';
-import { policyWith } from '../benchmark-policy.js';
-import { SteadyWrites } from '../steady-writes.js';
-import { LOADS, type LoadName, type Scene } from './loads.js';
+import { until } from '../../../tests/support/until.ts';
+import { serverCpuMs, withCluster } from '../bench-cluster.ts';
+import { builtSdk } from '../locks/built-sdk.ts';
+import { Cleanup } from '../cleanup.ts';
+import { takePeakMiB } from '../memory/peak-memory.ts';
+import { policyWith } from '../benchmark-policy.ts';
+import { SteadyWrites } from '../steady-writes.ts';
+import { LOADS, type LoadName, type Scene } from './loads.ts';
 
 /** Options of `bench limits`. */
 export interface BenchLimitsOptions {

@@ -2,11 +2,11 @@ import { createHash, randomBytes } from 'node:crypto';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { isZklError, type Client, type Session } from '@zkl/client-sdk';
 import { SessionService } from '@zkl/protocol';
-import { toBigint } from '../../../packages/client-sdk/src/base/zxid.js';
-import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.js';
-import { until } from '../../../tests/support/until.js';
-import type { Cleanup } from '../cleanup.js';
-import { dialerOf, ZooKeeperSession } from './zookeeper-session.js';
+import { toBigint } from '../../../packages/client-sdk/src/base/zxid.ts';
+import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.ts';
+import { until } from '../../../tests/support/until.ts';
+import type { Cleanup } from '../cleanup.ts';
+import { dialerOf, ZooKeeperSession } from './zookeeper-session.ts';
 
 /** What a load of `bench limits` runs on. */
 export interface Scene {

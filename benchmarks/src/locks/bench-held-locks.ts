@@ -4,10 +4,10 @@ import { fileURLToPath } from 'node:url';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
-import { sdkOf, startVersion, withCluster } from '../bench-cluster.js';
-import type { HolderCommand, HolderReport } from '../bin/lock-holder.js';
-import { usageOf } from '../compare/systems/usage.js';
-import { Cleanup } from '../cleanup.js';
+import { sdkOf, startVersion, withCluster } from '../bench-cluster.ts';
+import type { HolderCommand, HolderReport } from '../bin/lock-holder.ts';
+import { usageOf } from '../compare/systems/usage.ts';
+import { Cleanup } from '../cleanup.ts';
 
 /** Options of `bench held-locks`. */
 export interface BenchHeldLocksOptions {

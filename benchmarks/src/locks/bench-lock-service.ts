@@ -1,14 +1,14 @@
 import { join } from 'node:path';
-import { buildProgram } from '../../../tests/build/build-program.js';
-import { Generator, type GeneratorArgs } from '../compare/generators/generator.js';
-import { buildGrpcLoad, findEtcd } from '../compare/peers/find-peers.js';
-import { Cluster } from '../compare/systems/cluster.js';
-import { etcdServers } from '../compare/systems/etcd.js';
-import type { ServerKind } from '../compare/systems/system.js';
-import { zklServers } from '../compare/systems/zkl.js';
-import { inAlternatingRounds, medianRatio } from '../alternating-rounds.js';
-import { median } from '../latencies.js';
-import { Cleanup } from '../cleanup.js';
+import { buildProgram } from '../../../tests/build/build-program.ts';
+import { Generator, type GeneratorArgs } from '../compare/generators/generator.ts';
+import { buildGrpcLoad, findEtcd } from '../compare/peers/find-peers.ts';
+import { Cluster } from '../compare/systems/cluster.ts';
+import { etcdServers } from '../compare/systems/etcd.ts';
+import type { ServerKind } from '../compare/systems/system.ts';
+import { zklServers } from '../compare/systems/zkl.ts';
+import { inAlternatingRounds, medianRatio } from '../alternating-rounds.ts';
+import { median } from '../latencies.ts';
+import { Cleanup } from '../cleanup.ts';
 
 interface LockServiceOptions {
   readonly rounds: number;

@@ -1,21 +1,21 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startVersion, withCluster } from '../bench-cluster.js';
-import { inAlternatingRounds } from '../alternating-rounds.js';
-import { median } from '../latencies.js';
-import { builtSdk } from './built-sdk.js';
-import { Cleanup } from '../cleanup.js';
-import type { Surroundings } from '../stores/surroundings.js';
-import type { Contestant } from './contestant.js';
-import { etcdLocks } from './etcd.js';
-import { killedHolders } from './killed-holder.js';
-import { LOCK_LOADS, runLockLoad, type LockLoad } from './lock-load.js';
-import { lockTable, type Column } from './lock-table.js';
-import { permitTable } from './permits.js';
-import { postgresLocks } from './postgres.js';
-import { DURABLE_REDLOCK, redisLocks } from './redis.js';
-import { zklLocks } from './zkl.js';
+import { startVersion, withCluster } from '../bench-cluster.ts';
+import { inAlternatingRounds } from '../alternating-rounds.ts';
+import { median } from '../latencies.ts';
+import { builtSdk } from './built-sdk.ts';
+import { Cleanup } from '../cleanup.ts';
+import type { Surroundings } from '../stores/surroundings.ts';
+import type { Contestant } from './contestant.ts';
+import { etcdLocks } from './etcd.ts';
+import { killedHolders } from './killed-holder.ts';
+import { LOCK_LOADS, runLockLoad, type LockLoad } from './lock-load.ts';
+import { lockTable, type Column } from './lock-table.ts';
+import { permitTable } from './permits.ts';
+import { postgresLocks } from './postgres.ts';
+import { DURABLE_REDLOCK, redisLocks } from './redis.ts';
+import { zklLocks } from './zkl.ts';
 
 /** Options of `bench locks`. */
 export interface BenchLocksOptions {

@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildFile } from '../../../tests/build/build-program.js';
-import { makeBuildDirectory } from '../../../tests/build/reaper.js';
-import type { Cleanup } from '../cleanup.js';
-import type { Sdk } from '../release-sdk.js';
+import { buildFile } from '../../../tests/build/build-program.ts';
+import { makeBuildDirectory } from '../../../tests/build/reaper.ts';
+import type { Cleanup } from '../cleanup.ts';
+import type { Sdk } from '../release-sdk.ts';
 
 const ENTRY = fileURLToPath(new URL('../../../tests/upgrade/this-sdk.ts', import.meta.url));
 const PACKAGE = fileURLToPath(new URL('../../../packages/client-sdk', import.meta.url));

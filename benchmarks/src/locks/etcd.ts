@@ -1,13 +1,13 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { freePorts } from '../../../tests/support/ports.js';
-import { findEtcd } from '../compare/peers/find-peers.js';
-import { etcdServers } from '../compare/systems/etcd.js';
-import { endProcess, startProcess } from '../compare/systems/process.js';
-import type { Surroundings } from '../stores/surroundings.js';
-import type { Contestant } from './contestant.js';
-import { npmClient } from './npm-clients.js';
+import { freePorts } from '../../../tests/support/ports.ts';
+import { findEtcd } from '../compare/peers/find-peers.ts';
+import { etcdServers } from '../compare/systems/etcd.ts';
+import { endProcess, startProcess } from '../compare/systems/process.ts';
+import type { Surroundings } from '../stores/surroundings.ts';
+import type { Contestant } from './contestant.ts';
+import { npmClient } from './npm-clients.ts';
 
 interface Etcd {
   lock(key: string): { do(work: () => void): Promise<void> };

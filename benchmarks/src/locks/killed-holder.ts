@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { startProgram } from '../../../tests/sdk/start-program.js';
-import type { Sdk } from '../release-sdk.js';
+import { startProgram } from '../../../tests/sdk/start-program.ts';
+import type { Sdk } from '../release-sdk.ts';
 
 const PATH = '/locks/killed';
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { runLockLoad, type LockFigures } from './lock-load.js';
+import { runLockLoad, type LockFigures } from './lock-load.ts';
 
 afterEach(() => void vi.useRealTimers());
 

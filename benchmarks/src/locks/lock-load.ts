@@ -1,4 +1,4 @@
-import { CALLERS_MAX, CONTENDERS, type Contestant } from './contestant.js';
+import { CALLERS_MAX, CONTENDERS, type Contestant } from './contestant.ts';
 
 /** Callers that each take one lock after another. */
 export interface LockLoad {

@@ -1,5 +1,5 @@
-import { median } from '../latencies.js';
-import { LOCK_LOADS, type LockFigures, type LockLoad } from './lock-load.js';
+import { median } from '../latencies.ts';
+import { LOCK_LOADS, type LockFigures, type LockLoad } from './lock-load.ts';
 
 /** The figures of one load in each round, by the contestant's name. */
 export type Column = ReadonlyMap<string, readonly LockFigures[]>;

@@ -3,8 +3,8 @@ import { mkdir } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { run } from '../compare/peers/packages.js';
-import type { Surroundings } from '../stores/surroundings.js';
+import { run } from '../compare/peers/packages.ts';
+import type { Surroundings } from '../stores/surroundings.ts';
 
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/peers/clients/', import.meta.url));
 /** For `createRequire` in another process, which then finds the installed clients. */

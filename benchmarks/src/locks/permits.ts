@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { inAlternatingRounds } from '../alternating-rounds.js';
-import { median } from '../latencies.js';
-import { INSTANCES, PERMITS, type Contestant } from './contestant.js';
-import { runLockLoad } from './lock-load.js';
+import { inAlternatingRounds } from '../alternating-rounds.ts';
+import { median } from '../latencies.ts';
+import { INSTANCES, PERMITS, type Contestant } from './contestant.ts';
+import { runLockLoad } from './lock-load.ts';
 
 const CALLERS = 20 * INSTANCES;
 const LOADS = [

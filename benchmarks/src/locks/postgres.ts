@@ -1,7 +1,7 @@
-import { findPostgres, startPostgres } from '../stores/postgres-server.js';
-import type { Surroundings } from '../stores/surroundings.js';
-import { CALLERS_MAX, type Contestant } from './contestant.js';
-import { npmClient } from './npm-clients.js';
+import { findPostgres, startPostgres } from '../stores/postgres-server.ts';
+import type { Surroundings } from '../stores/surroundings.ts';
+import { CALLERS_MAX, type Contestant } from './contestant.ts';
+import { npmClient } from './npm-clients.ts';
 
 interface Connection {
   connect(): Promise<void>;

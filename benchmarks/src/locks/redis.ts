@@ -1,8 +1,8 @@
-import { findProgram } from '../compare/peers/packages.js';
-import { startRedis } from '../stores/redis-server.js';
-import type { Surroundings } from '../stores/surroundings.js';
-import { INSTANCES, PERMITS, type AcquirePermit, type Contestant } from './contestant.js';
-import { npmClient } from './npm-clients.js';
+import { findProgram } from '../compare/peers/packages.ts';
+import { startRedis } from '../stores/redis-server.ts';
+import type { Surroundings } from '../stores/surroundings.ts';
+import { INSTANCES, PERMITS, type AcquirePermit, type Contestant } from './contestant.ts';
+import { npmClient } from './npm-clients.ts';
 
 interface RedisClient {
   set(key: string, value: string): Promise<unknown>;

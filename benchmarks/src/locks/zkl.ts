@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Cleanup } from '../cleanup.js';
-import type { Sdk } from '../release-sdk.js';
-import { CALLERS_MAX, INSTANCES, PERMITS, type AcquirePermit, type Contestant } from './contestant.js';
+import type { Cleanup } from '../cleanup.ts';
+import type { Sdk } from '../release-sdk.ts';
+import { CALLERS_MAX, INSTANCES, PERMITS, type AcquirePermit, type Contestant } from './contestant.ts';
 
 /** `withLock` with its defaults. All callers share one client, as with redlock and etcd3. */
 export async function zklLocks(

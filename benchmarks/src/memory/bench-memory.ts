@@ -8,12 +8,12 @@ import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { createClient } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
-import { until } from '../../../tests/support/until.js';
-import { buildZklPrograms } from '../compare/systems/zkl-programs.js';
-import { Cleanup } from '../cleanup.js';
-import { SteadyWrites } from '../steady-writes.js';
-import { FullTree } from './full-tree.js';
-import { takePeakMiB } from './peak-memory.js';
+import { until } from '../../../tests/support/until.ts';
+import { buildZklPrograms } from '../compare/systems/zkl-programs.ts';
+import { Cleanup } from '../cleanup.ts';
+import { SteadyWrites } from '../steady-writes.ts';
+import { FullTree } from './full-tree.ts';
+import { takePeakMiB } from './peak-memory.ts';
 
 /** Options of `bench memory`. */
 export interface BenchMemoryOptions {

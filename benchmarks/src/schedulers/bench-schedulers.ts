@@ -2,12 +2,12 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { buildFile, buildProgram } from '../../../tests/build/build-program.js';
-import { makeBuildDirectory } from '../../../tests/build/reaper.js';
-import { Lane, type Trial } from './lane.js';
-import { SCENES, type Scene } from './fault-scenes.js';
-import { findSystems, SYSTEM_IDS, type System } from './systems.js';
-import { tableOf, type Result } from './table.js';
+import { buildFile, buildProgram } from '../../../tests/build/build-program.ts';
+import { makeBuildDirectory } from '../../../tests/build/reaper.ts';
+import { Lane, type Trial } from './lane.ts';
+import { SCENES, type Scene } from './fault-scenes.ts';
+import { findSystems, SYSTEM_IDS, type System } from './systems.ts';
+import { tableOf, type Result } from './table.ts';
 
 interface SchedulersOptions {
   readonly rounds: number;

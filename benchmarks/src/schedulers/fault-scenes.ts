@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { InstanceProcess } from './instance-process.js';
-import type { Job } from './instance/protocol.js';
-import { JOB_AT_FAULT, LONG_JOB } from './jobs.js';
-import type { Fault } from './outcome.js';
-import type { Service } from './service.js';
-import type { Store } from './systems.js';
+import type { InstanceProcess } from './instance-process.ts';
+import type { Job } from './instance/protocol.ts';
+import { JOB_AT_FAULT, LONG_JOB } from './jobs.ts';
+import type { Fault } from './outcome.ts';
+import type { Service } from './service.ts';
+import type { Store } from './systems.ts';
 
 /** A fault that is injected into a service whose jobs are about to be due. */
 export interface Scene {

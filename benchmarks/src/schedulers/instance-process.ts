@@ -1,9 +1,9 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { endProcess, hasEnded } from '../compare/systems/process.js';
-import type { Job, Report, Request, Settings } from './instance/protocol.js';
-import type { Attempt } from './outcome.js';
+import { endProcess, hasEnded } from '../compare/systems/process.ts';
+import type { Job, Report, Request, Settings } from './instance/protocol.ts';
+import type { Attempt } from './outcome.ts';
 
 /** The default time from SIGTERM to SIGKILL in Kubernetes. */
 const GRACE_MS = 30_000;

@@ -1,4 +1,4 @@
-import { STEP_MS, type Job } from './instance/protocol.js';
+import { STEP_MS, type Job } from './instance/protocol.ts';
 
 export const LONG_JOB = 'long';
 /** A fault occurs while this short job and the long one run. */

@@ -1,14 +1,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Cleanup } from '../cleanup.js';
-import { CLIENTS_BASE } from '../locks/npm-clients.js';
-import type { Job } from './instance/protocol.js';
-import { planJobs } from './jobs.js';
-import { hasFinished, type Observation } from './outcome.js';
-import type { Scene } from './fault-scenes.js';
-import { Service } from './service.js';
-import type { Store, System } from './systems.js';
+import { Cleanup } from '../cleanup.ts';
+import { CLIENTS_BASE } from '../locks/npm-clients.ts';
+import type { Job } from './instance/protocol.ts';
+import { planJobs } from './jobs.ts';
+import { hasFinished, type Observation } from './outcome.ts';
+import type { Scene } from './fault-scenes.ts';
+import { Service } from './service.ts';
+import type { Store, System } from './systems.ts';
 
 /** One round of a scene. */
 export interface Trial {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { outcomesOf, type Fault, type Outcome } from './outcome.js';
+import { outcomesOf, type Fault, type Outcome } from './outcome.ts';
 
 /** A job of two steps that is due at 100. Each attempt is its start, followed by its steps. */
 function outcomeOf(fault: Fault, ...times: [number, ...number[]][]): Outcome | undefined {

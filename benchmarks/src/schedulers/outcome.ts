@@ -1,4 +1,4 @@
-import type { Job } from './instance/protocol.js';
+import type { Job } from './instance/protocol.ts';
 
 /** One call of a job's function. */
 export interface Attempt {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { InstanceProcess } from './instance-process.js';
-import type { Settings } from './instance/protocol.js';
-import type { Attempt } from './outcome.js';
+import { InstanceProcess } from './instance-process.ts';
+import type { Settings } from './instance/protocol.ts';
+import type { Attempt } from './outcome.ts';
 
 const WAIT_MS_MAX = 240_000;
 

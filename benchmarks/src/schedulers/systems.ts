@@ -1,12 +1,12 @@
-import { findProgram, run } from '../compare/peers/packages.js';
-import { Cluster } from '../compare/systems/cluster.js';
-import { zklServers } from '../compare/systems/zkl.js';
-import type { Surroundings } from '../stores/surroundings.js';
-import { npmClient } from '../locks/npm-clients.js';
-import { findPostgres, startPostgres } from '../stores/postgres-server.js';
-import { startRedis } from '../stores/redis-server.js';
-import type { StoreServer } from '../stores/store-server.js';
-import type { Settings } from './instance/protocol.js';
+import { findProgram, run } from '../compare/peers/packages.ts';
+import { Cluster } from '../compare/systems/cluster.ts';
+import { zklServers } from '../compare/systems/zkl.ts';
+import type { Surroundings } from '../stores/surroundings.ts';
+import { npmClient } from '../locks/npm-clients.ts';
+import { findPostgres, startPostgres } from '../stores/postgres-server.ts';
+import { startRedis } from '../stores/redis-server.ts';
+import type { StoreServer } from '../stores/store-server.ts';
+import type { Settings } from './instance/protocol.ts';
 
 /** The servers of one lane. */
 export interface Store {

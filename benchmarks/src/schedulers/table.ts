@@ -1,6 +1,6 @@
-import { median } from '../latencies.js';
-import { LONG_JOB } from './jobs.js';
-import { outcomesOf, type Observation, type Outcome } from './outcome.js';
+import { median } from '../latencies.ts';
+import { LONG_JOB } from './jobs.ts';
+import { outcomesOf, type Observation, type Outcome } from './outcome.ts';
 
 export interface Result extends Observation {
   readonly scene: string;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, schedule, Schedules, type Client } from '@zkl/client-sdk';
-import { serverCpuMs, withCluster } from '../bench-cluster.js';
-import { median } from '../latencies.js';
+import { serverCpuMs, withCluster } from '../bench-cluster.ts';
+import { median } from '../latencies.ts';
 
 type ProcessCluster = Parameters<typeof serverCpuMs>[0];
 

@@ -1,11 +1,11 @@
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
-import { sdkOf, withCluster } from '../bench-cluster.js';
-import { Cleanup } from '../cleanup.js';
-import { equalRows, variedRows } from './job-rows.js';
-import { JobService } from './job-service.js';
-import { JobTrial, type Step } from './job-trial.js';
+import { sdkOf, withCluster } from '../bench-cluster.ts';
+import { Cleanup } from '../cleanup.ts';
+import { equalRows, variedRows } from './job-rows.ts';
+import { JobService } from './job-service.ts';
+import { JobTrial, type Step } from './job-trial.ts';
 
 interface SchedulesOptions {
   readonly jobs: readonly number[];

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { variedRows } from './job-rows.js';
+import { variedRows } from './job-rows.ts';
 
 it('has thousands of expressions in hundreds of zones, and no pair twice', () => {
   const rows = variedRows(9_000, Date.parse('2024-06-01T12:00Z'));

@@ -1,5 +1,5 @@
 import { fork, type ChildProcess } from 'node:child_process';
-import type { InstanceCommand, InstanceReport, JobStart } from '../bin/job-instance.js';
+import type { InstanceCommand, InstanceReport, JobStart } from '../bin/job-instance.ts';
 
 /** The instance processes of a service, and what they have reported. */
 export class JobService implements Disposable {

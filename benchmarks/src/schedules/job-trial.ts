@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import type { Client, JobDefinition } from '@zkl/client-sdk';
-import type { InstanceCommand } from '../bin/job-instance.js';
-import { CpuMeter } from '../cpu-time.js';
-import type { JobService } from './job-service.js';
+import type { InstanceCommand } from '../bin/job-instance.ts';
+import { CpuMeter } from '../cpu-time.ts';
+import type { JobService } from './job-service.ts';
 
 const FOLDER = '/schedules/tenants';
 const INSTANCES = 3;

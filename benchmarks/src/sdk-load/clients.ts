@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
-import { keyOf, type Args } from './protocol.js';
+import { keyOf, type Args } from './protocol.ts';
 
 /** SDK clients, each with its own connection. */
 export class SdkClients {

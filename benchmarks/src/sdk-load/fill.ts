@@ -1,5 +1,5 @@
-import type { SdkClients } from './clients.js';
-import { folderOf, keyOf, emit, type Args } from './protocol.js';
+import type { SdkClients } from './clients.ts';
+import { folderOf, keyOf, emit, type Args } from './protocol.ts';
 
 /** Makes `count` writes: creates of new znodes (op=create), or sets of existing ones (op=set). */
 export async function runFill(args: Args, clients: SdkClients): Promise<void> {

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { prepareDeploy, prepareExpiry } from '../fleet/fleet-events.js';
-import { Fleet } from '../fleet/fleet.js';
-import type { SdkClients } from './clients.js';
-import { emit, type Args } from './protocol.js';
+import { prepareDeploy, prepareExpiry } from '../fleet/fleet-events.ts';
+import { Fleet } from '../fleet/fleet.ts';
+import type { SdkClients } from './clients.ts';
+import { emit, type Args } from './protocol.ts';
 
 /** Registers instances that mirror each other, at the first line of standard input. */
 export async function runDeploy(args: Args, clients: SdkClients): Promise<void> {

@@ -1,5 +1,5 @@
-import type { SdkClients } from './clients.js';
-import { emit, type Args } from './protocol.js';
+import type { SdkClients } from './clients.ts';
+import { emit, type Args } from './protocol.ts';
 
 /** Opens sessions, each on its own connection, and keeps them idle until standard input ends. */
 export async function runIdle(args: Args, clients: SdkClients): Promise<void> {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Latencies } from '../latencies.js';
-import { callOf, type Call, type SdkClients } from './clients.js';
-import { summaryOf, emit, type Args } from './protocol.js';
+import { Latencies } from '../latencies.ts';
+import { callOf, type Call, type SdkClients } from './clients.ts';
+import { summaryOf, emit, type Args } from './protocol.ts';
 
 /** The measured part of a run. */
 interface Span {

@@ -1,4 +1,4 @@
-import type { Latencies } from '../latencies.js';
+import type { Latencies } from '../latencies.ts';
 
 /** The generator's `key=value` arguments. */
 export interface Args {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Latencies } from '../latencies.js';
-import type { SdkClients } from './clients.js';
-import { epochMs, summaryOf, emit, type Args } from './protocol.js';
+import { Latencies } from '../latencies.ts';
+import type { SdkClients } from './clients.ts';
+import { epochMs, summaryOf, emit, type Args } from './protocol.ts';
 
 /**
  * Writes at a steady rate until standard input ends. Reports every gap between acknowledgements,

@@ -1,7 +1,7 @@
 import type { Client } from '@zkl/client-sdk';
-import { Latencies } from '../latencies.js';
-import type { SdkClients } from './clients.js';
-import { keyOf, summaryOf, emit, type Args } from './protocol.js';
+import { Latencies } from '../latencies.ts';
+import type { SdkClients } from './clients.ts';
+import { keyOf, summaryOf, emit, type Args } from './protocol.ts';
 
 /**
  * Spreads many watchers of one znode over the clients, and makes each change once all of them have

@@ -3,10 +3,10 @@ import { existsSync, readdirSync } from 'node:fs';
 import { chmod, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePort } from '../../../tests/support/ports.js';
-import type { Launch } from '../compare/systems/system.js';
-import type { Surroundings } from './surroundings.js';
-import { StoreServer } from './store-server.js';
+import { freePort } from '../../../tests/support/ports.ts';
+import type { Launch } from '../compare/systems/system.ts';
+import type { Surroundings } from './surroundings.ts';
+import { StoreServer } from './store-server.ts';
 
 /** Debian installs each major version in a subdirectory. */
 const VERSIONS = '/usr/lib/postgresql';

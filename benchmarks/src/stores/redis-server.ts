@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePort } from '../../../tests/support/ports.js';
-import type { Surroundings } from './surroundings.js';
-import { StoreServer } from './store-server.js';
+import { freePort } from '../../../tests/support/ports.ts';
+import type { Surroundings } from './surroundings.ts';
+import { StoreServer } from './store-server.ts';
 
 /** Starts an empty `redis-server` with these additional flags. */
 export async function startRedis(

@@ -2,8 +2,8 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import { endProcess, hasEnded, lastLines, startProcess } from '../compare/systems/process.js';
-import type { Launch } from '../compare/systems/system.js';
+import { endProcess, hasEnded, lastLines, startProcess } from '../compare/systems/process.ts';
+import type { Launch } from '../compare/systems/system.ts';
 
 /** Both Postgres and Redis log this. */
 const READY = /ready to accept connections/i;

@@ -1,5 +1,5 @@
-import type { Cleanup } from '../cleanup.js';
-import type { Say } from '../compare/peers/packages.js';
+import type { Cleanup } from '../cleanup.ts';
+import type { Say } from '../compare/peers/packages.ts';
 
 /** What stores and contestants are made with. */
 export interface Surroundings {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceView } from '@zkl/client-sdk';
-import type { Address } from '../src/directory.js';
+import type { Address } from '../src/directory.ts';
 
 /** Longer than an instance waits for a lock. */
 const ATTEMPT_TIMEOUT_MS = 4_000;

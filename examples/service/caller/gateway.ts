@@ -1,7 +1,7 @@
 import type { ServiceView } from '@zkl/client-sdk';
 import { fastify, type FastifyInstance } from 'fastify';
-import type { Address } from '../src/directory.js';
-import { callService } from './call-service.js';
+import type { Address } from '../src/directory.ts';
+import { callService } from './call-service.ts';
 
 /** One address for callers that do not use zkl, such as curl. */
 export function createGateway(service: ServiceView<Address>): FastifyInstance {

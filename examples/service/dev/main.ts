@@ -1,9 +1,9 @@
 // Runs three instances and a gateway on this machine, until Ctrl-C.
 import { createClient } from '@zkl/client-sdk';
-import { createGateway } from '../caller/gateway.js';
-import { directory } from '../src/directory.js';
-import { providePostgres, provideZkl } from './backends.js';
-import { supervise } from './supervise.js';
+import { createGateway } from '../caller/gateway.ts';
+import { directory } from '../src/directory.ts';
+import { providePostgres, provideZkl } from './backends.ts';
+import { supervise } from './supervise.ts';
 
 await using _zkl = await provideZkl();
 await using _postgres = await providePostgres();

@@ -1,6 +1,6 @@
 import type { Client, ScheduledRun } from '@zkl/client-sdk';
-import { postEntry } from './post-entry.js';
-import { accountsWithoutEntry } from './store.js';
+import { postEntry } from './post-entry.ts';
+import { accountsWithoutEntry } from './store.ts';
 
 /**
  * After a crash or a deploy, another instance repeats the run with the same

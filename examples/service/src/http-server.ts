@@ -1,6 +1,6 @@
 import { fastify, type FastifyInstance } from 'fastify';
-import { config } from './config.js';
-import { toFailure } from './http-status.js';
+import { config } from './config.ts';
+import { toFailure } from './http-status.ts';
 
 export function createHttpServer(): FastifyInstance {
   const app = fastify({ logger: { level: config.LOG_LEVEL } });

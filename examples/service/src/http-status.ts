@@ -1,6 +1,6 @@
 import { isZklError, TimeoutError } from '@zkl/client-sdk';
 import { z } from 'zod';
-import { StaleTokenError } from './errors.js';
+import { StaleTokenError } from './errors.ts';
 
 export interface Failure {
   readonly status: number;

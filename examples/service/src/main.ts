@@ -1,14 +1,14 @@
 // One instance of the service. All instances run this same file.
 import { randomUUID } from 'node:crypto';
 import { createClient, schedule } from '@zkl/client-sdk';
-import { config } from './config.js';
-import { pool } from './database.js';
-import { directory } from './directory.js';
-import { chargeFees } from './fees.js';
-import { followFlags } from './flags.js';
-import { createHttpServer } from './http-server.js';
-import { addRoutes } from './routes.js';
-import { createTables } from './tables.js';
+import { config } from './config.ts';
+import { pool } from './database.ts';
+import { directory } from './directory.ts';
+import { chargeFees } from './fees.ts';
+import { followFlags } from './flags.ts';
+import { createHttpServer } from './http-server.ts';
+import { addRoutes } from './routes.ts';
+import { createTables } from './tables.ts';
 
 const app = createHttpServer();
 const client = createClient({ logger: app.log }); // reads ZKL_ENDPOINTS

@@ -4,7 +4,7 @@ import {
   findEntry,
   writeEntry,
   type Entry,
-} from './store.js';
+} from './store.ts';
 
 export interface Posting {
   readonly account: string;

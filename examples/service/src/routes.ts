@@ -1,10 +1,10 @@
 import type { Client, LiveValue } from '@zkl/client-sdk';
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
-import { RequestError } from './errors.js';
-import { Flags } from './flags.js';
-import { postEntry } from './post-entry.js';
-import { openAccount, readBalance } from './store.js';
+import { RequestError } from './errors.ts';
+import { Flags } from './flags.ts';
+import { postEntry } from './post-entry.ts';
+import { openAccount, readBalance } from './store.ts';
 
 // The account becomes part of a lock's path, so it must have no slash or dot.
 const Params = z.object({ account: z.string().regex(/^[\w-]{1,64}$/) });

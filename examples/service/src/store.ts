@@ -1,6 +1,6 @@
 // The service's SQL. Each function is one statement, and therefore atomic.
-import { pool } from './database.js';
-import { NoAccountError, StaleTokenError } from './errors.js';
+import { pool } from './database.ts';
+import { NoAccountError, StaleTokenError } from './errors.ts';
 
 /** A deposit or a withdrawal, in cents, with the balance after it. */
 export interface Entry {

@@ -1,4 +1,4 @@
-import { pool } from './database.js';
+import { pool } from './database.ts';
 
 /**
  * Concurrent CREATE TABLE IF NOT EXISTS can fail, so this needs a lock. It is

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { PGlite } from '@electric-sql/pglite';
-import type { Result } from '../caller/call-service.js';
-import type { Entry } from '../src/store.js';
+import type { Result } from '../caller/call-service.ts';
+import type { Entry } from '../src/store.ts';
 
 /** The final response that a customer got to a request. */
 export interface Answer extends Result {

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { PGlite } from '@electric-sql/pglite';
 import { Schedules } from '@zkl/client-sdk';
-import { callService, type Call, type Result } from '../caller/call-service.js';
-import { directory } from '../src/directory.js';
-import { checkLedger, type Answer } from './check-ledger.js';
-import { FakeNetwork } from './fake-network.js';
-import { startInstances } from './start-instances.js';
+import { callService, type Call, type Result } from '../caller/call-service.ts';
+import { directory } from '../src/directory.ts';
+import { checkLedger, type Answer } from './check-ledger.ts';
+import { FakeNetwork } from './fake-network.ts';
+import { startInstances } from './start-instances.ts';
 
 const db = await PGlite.create();
 after(() => db.close());

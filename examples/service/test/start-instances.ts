@@ -1,7 +1,7 @@
 import type { PGlite } from '@electric-sql/pglite';
 import * as sdk from '@zkl/client-sdk';
 import type { Simulation } from '@zkl/testing/simulation';
-import type { FakeNetwork } from './fake-network.js';
+import type { FakeNetwork } from './fake-network.ts';
 
 const entry = new URL('../src/main.ts', import.meta.url);
 

@@ -1,3 +1,3 @@
-import { runDemo } from './demo/run-demo.js';
+import { runDemo } from './demo/run-demo.ts';
 
 process.exitCode = await runDemo(5);

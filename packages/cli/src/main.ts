@@ -6,24 +6,24 @@
 
 import { statSync } from 'node:fs';
 import manifest from '../package.json' with { type: 'json' };
-import { ACCESS_FILES } from './framework/credentials.js';
-import { ensureInitProcess } from './child-process/init-process.js';
-import { commandTable } from './commands/command-table.js';
-import { Connection } from './framework/context.js';
-import { TerminationSignals } from './framework/termination-signals.js';
-import { parseInvocation } from './framework/arguments/parse-invocation.js';
-import { toSettings } from './framework/arguments/resolve-settings.js';
-import { handleRequest } from './completion/handle-request.js';
-import { COMPLETE_COMMAND } from './completion/shell-scripts.js';
-import { checkArguments } from './input/check-argument-encoding.js';
-import { requireDashes } from './framework/arguments/require-double-dash.js';
-import { EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN } from './output/explain-error.js';
-import { Output } from './output/output.js';
-import { wantsColors } from './output/style.js';
-import { historyPath } from './shell/history-file.js';
-import { runCommand } from './shell/run-invocation.js';
-import { showError } from './output/show-error.js';
-import { runShell } from './shell/shell.js';
+import { ACCESS_FILES } from './framework/credentials.ts';
+import { ensureInitProcess } from './child-process/init-process.ts';
+import { commandTable } from './commands/command-table.ts';
+import { Connection } from './framework/context.ts';
+import { TerminationSignals } from './framework/termination-signals.ts';
+import { parseInvocation } from './framework/arguments/parse-invocation.ts';
+import { toSettings } from './framework/arguments/resolve-settings.ts';
+import { handleRequest } from './completion/handle-request.ts';
+import { COMPLETE_COMMAND } from './completion/shell-scripts.ts';
+import { checkArguments } from './input/check-argument-encoding.ts';
+import { requireDashes } from './framework/arguments/require-double-dash.ts';
+import { EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN } from './output/explain-error.ts';
+import { Output } from './output/output.ts';
+import { wantsColors } from './output/style.ts';
+import { historyPath } from './shell/history-file.ts';
+import { runCommand } from './shell/run-invocation.ts';
+import { showError } from './output/show-error.ts';
+import { runShell } from './shell/shell.ts';
 
 /** The parts of `process` that the command line uses. */
 export interface Environment {

@@ -1,21 +1,21 @@
 import { rewriteCommandHint } from '@zkl/server/internal/command-line';
-import { ClusterError } from './local-cluster/errors.js';
-import { CLUSTER_FOLDER, readClusterFile } from './local-cluster/state/cluster-file.js';
-import { CLUSTER_SIZE_MAX } from './local-cluster/cluster-size.js';
-import { rememberedHint } from './local-cluster/config/config-file.js';
-import type { ProcessCluster } from './local-cluster/process-cluster.js';
-import { openProcessCluster, startProcessCluster } from './local-cluster/start-process-cluster.js';
-import { consoleHint } from './commands/cluster/console-command.js';
-import { Connection } from './framework/context.js';
-import { rowOf } from './commands/cluster/cluster-commands.js';
-import { aborted } from './framework/command-session.js';
-import { openShell } from './main.js';
-import { formatCluster } from './output/cluster-table.js';
-import { EXIT_OK, explainError, formatExplanation, UsageError } from './output/explain-error.js';
-import { columnsOf, Output } from './output/output.js';
-import { createStyle, wantsColors } from './output/style.js';
-import { fitLines } from './output/wrap.js';
-import { integerIn } from './framework/arguments/option-parsers.js';
+import { ClusterError } from './local-cluster/errors.ts';
+import { CLUSTER_FOLDER, readClusterFile } from './local-cluster/state/cluster-file.ts';
+import { CLUSTER_SIZE_MAX } from './local-cluster/cluster-size.ts';
+import { rememberedHint } from './local-cluster/config/config-file.ts';
+import type { ProcessCluster } from './local-cluster/process-cluster.ts';
+import { openProcessCluster, startProcessCluster } from './local-cluster/start-process-cluster.ts';
+import { consoleHint } from './commands/cluster/console-command.ts';
+import { Connection } from './framework/context.ts';
+import { rowOf } from './commands/cluster/cluster-commands.ts';
+import { aborted } from './framework/command-session.ts';
+import { openShell } from './main.ts';
+import { formatCluster } from './output/cluster-table.ts';
+import { EXIT_OK, explainError, formatExplanation, UsageError } from './output/explain-error.ts';
+import { columnsOf, Output } from './output/output.ts';
+import { createStyle, wantsColors } from './output/style.ts';
+import { fitLines } from './output/wrap.ts';
+import { integerIn } from './framework/arguments/option-parsers.ts';
 
 /** The first of a few easily remembered ports. If they are taken, free ports are used instead. */
 const PORT_BASE = 7001;

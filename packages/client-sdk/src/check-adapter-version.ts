@@ -1,6 +1,6 @@
 import manifest from '../package.json' with { type: 'json' };
-import { badArguments } from './base/options/validate.js';
-import { checkRelease } from './recipes/internal/internals-of.js';
+import { badArguments } from './base/options/validate.ts';
+import { checkRelease } from './recipes/internal/internals-of.ts';
 
 /**
  * Refuses a partial update when an adapter is created. The peer dependency is not enough, because

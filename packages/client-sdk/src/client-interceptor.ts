@@ -1,6 +1,6 @@
-import type { Client } from './client/api/client.js';
-import type { ClientOptions } from './base/api/client-options.js';
-import type { ClientObserver } from './engine/shared/client-observer.js';
+import type { Client } from './client/api/client.ts';
+import type { ClientOptions } from './base/api/client-options.ts';
+import type { ClientObserver } from './engine/shared/client-observer.ts';
 
 /**
  * The key of a global function that returns the {@link ClientInterceptor} of the running code, if

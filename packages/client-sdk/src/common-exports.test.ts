@@ -1,7 +1,7 @@
 import { describe, expect, expectTypeOf, it } from 'vitest';
-import * as node from './index.js';
-import * as web from './web/index.js';
-import type { ZklError } from './index.js';
+import * as node from './index.ts';
+import * as web from './web/index.ts';
+import type { ZklError } from './index.ts';
 import {
   BadVersionError,
   isZklError,
@@ -15,8 +15,8 @@ import {
   type ServerStatusReport,
   type Stat,
   type ZklErrorCode,
-} from './index.js';
-import { makeError } from './base/api/zkl-error.js';
+} from './index.ts';
+import { makeError } from './base/api/zkl-error.ts';
 
 describe('types', () => {
   it('of calls', () => {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { badArguments } from './base/options/validate.js';
-import { defaultWarning } from './default-warning.js';
+import { badArguments } from './base/options/validate.ts';
+import { defaultWarning } from './default-warning.ts';
 
 function optionsFor(cause: unknown): NodeJS.EmitWarningOptions | undefined {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();

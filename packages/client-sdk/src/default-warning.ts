@@ -1,6 +1,6 @@
-import { isZklError } from './base/api/zkl-error.js';
-import { errorText, stackOf } from './base/redaction/error-text.js';
-import { ifPermitted } from './base/runtime/try-node-api.js';
+import { isZklError } from './base/api/zkl-error.ts';
+import { errorText, stackOf } from './base/redaction/error-text.ts';
+import { ifPermitted } from './base/runtime/try-node-api.ts';
 
 /** Reports a background failure of a client that has no logger, as a process warning. */
 export function defaultWarning(message: string, event: string, cause: unknown): void {

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { withEnvironment } from './environment.js';
-import { createClient } from './index.js';
+import { withEnvironment } from './environment.ts';
+import { createClient } from './index.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 

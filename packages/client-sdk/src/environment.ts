@@ -1,4 +1,4 @@
-import { parseConnectionString, parseValue, refusePassword, takeFromQuery } from './base/options/connection-string.js';
+import { parseConnectionString, parseValue, refusePassword, takeFromQuery } from './base/options/connection-string.ts';
 
 /** Where `zkl-server` listens by default. */
 const DEFAULT_ENDPOINT = '127.0.0.1:7001';

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type * as source from './index.js';
-import { TestCluster } from './testing/test-cluster.js';
+import type * as source from './index.ts';
+import { TestCluster } from './testing/test-cluster.ts';
 
 type Package = typeof source;
 

@@ -5,10 +5,10 @@
  * Only `@zkl/cli` and `@zkl/console` may import it. They require the exact version of the client,
  * so even a patch release may change it.
  */
-export { clockFindings } from './inspect/clock-skew-notes.js';
-export type { DataFacts, ServerReport } from './inspect/facts/diagnosis-types.js';
-export { readDataFacts, readOverview, REQUEST_FAILED, type FullOverview } from './inspect/read-facts.js';
-export { THRESHOLDS } from './inspect/facts/thresholds.js';
-export { servingFindings } from './inspect/overview.js';
-export { securityFindings } from './inspect/security-notes.js';
-export { errorPartsOf } from './transport/errors/error-parts.js';
+export { clockFindings } from './inspect/clock-skew-notes.ts';
+export type { DataFacts, ServerReport } from './inspect/facts/diagnosis-types.ts';
+export { readDataFacts, readOverview, REQUEST_FAILED, type FullOverview } from './inspect/read-facts.ts';
+export { THRESHOLDS } from './inspect/facts/thresholds.ts';
+export { servingFindings } from './inspect/overview.ts';
+export { securityFindings } from './inspect/security-notes.ts';
+export { errorPartsOf } from './transport/errors/error-parts.ts';

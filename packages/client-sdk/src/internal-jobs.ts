@@ -5,6 +5,6 @@
  * Only `@zkl/server` may import it. That requires the exact version of the client, so even a patch
  * release may change it.
  */
-export { findCycles, withoutStandbys } from './inspect/deadlocks.js';
-export { readJob } from './recipes/schedule/record/job-znodes.js';
-export { jobStatusOf } from './recipes/schedule/admin/job-status.js';
+export { findCycles, withoutStandbys } from './inspect/deadlocks.ts';
+export { readJob } from './recipes/schedule/record/job-znodes.ts';
+export { jobStatusOf } from './recipes/schedule/admin/job-status.ts';

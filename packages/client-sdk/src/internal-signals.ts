@@ -5,5 +5,5 @@
  *
  * Any of zkl's packages may import it. Adapters do, so a patch release keeps each name here.
  */
-export { joinSignals } from './base/signals/join-signals.js';
-export { onAbort } from './base/signals/on-abort.js';
+export { joinSignals } from './base/signals/join-signals.ts';
+export { onAbort } from './base/signals/on-abort.ts';

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import * as one from './index.js';
+import * as one from './index.ts';
 
 vi.resetModules();
-const other = await import('./index.js');
+const other = await import('./index.ts');
 
 const init = { code: 'NO_NODE', message: 'x', outcome: 'rejected' } as const;
 const names = Object.keys(one).filter((name) => /^[A-Z]\w+Error$/.test(name)) as 'ZklError'[];

@@ -12,5 +12,5 @@ export {
   truncationFault,
   writeFault,
   zxidFault,
-} from './node/log-store-checks.js';
-export { observePrefix } from './node/snapshot/snapshot-prefix.js';
+} from './node/log-store-checks.ts';
+export { observePrefix } from './node/snapshot/snapshot-prefix.ts';

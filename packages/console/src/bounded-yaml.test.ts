@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseAllDocuments, type Document } from 'yaml';
-import { findSyntaxProblem } from './syntax.js';
-import { parseYaml, yamlSteps } from './bounded-yaml.js';
+import { findSyntaxProblem } from './syntax.ts';
+import { parseYaml, yamlSteps } from './bounded-yaml.ts';
 
 const NESTED: Record<string, (depth: number) => string> = {
   'block lists': (depth) => `${'- '.repeat(depth)}x\n`,

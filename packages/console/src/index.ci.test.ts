@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { loadFiles } from './build/load-files.js';
-import { serveConsole } from './index.js';
+import { loadFiles } from './build/load-files.ts';
+import { serveConsole } from './index.ts';
 
 async function request(path: string, headers: IncomingHttpHeaders = {}, method = 'GET') {
   const result = { status: 0, headers: {} as OutgoingHttpHeaders, body: Buffer.alloc(0) };

@@ -5,10 +5,10 @@
  * Only `@zkl/cli` and `@zkl/server` may import it. They require the exact version of this package,
  * so even a patch release may change it.
  */
-export { majorityOf, witnessOfLeader } from './status/quorum.js';
-export { noBreakSpaceHint, yamlReason } from './syntax-hints.js';
-export { conflictNote } from './texts/lock-conflict-note.js';
-export { isDisconnected } from './texts/is-session-disconnected.js';
+export { majorityOf, witnessOfLeader } from './status/quorum.ts';
+export { noBreakSpaceHint, yamlReason } from './syntax-hints.ts';
+export { conflictNote } from './texts/lock-conflict-note.ts';
+export { isDisconnected } from './texts/is-session-disconnected.ts';
 export {
   describeInstances,
   describeRun,
@@ -16,7 +16,7 @@ export {
   isRunningLong,
   jobStates,
   lastRunOf,
-} from './texts/job-summary.js';
-export { describeDeadlock, withAllHolders } from './status/deadlocks.js';
-export { describeBacklog } from './texts/semaphore-backlog.js';
-export { shellQuote } from './texts/shell-quote.js';
+} from './texts/job-summary.ts';
+export { describeDeadlock, withAllHolders } from './status/deadlocks.ts';
+export { describeBacklog } from './texts/semaphore-backlog.ts';
+export { shellQuote } from './texts/shell-quote.ts';

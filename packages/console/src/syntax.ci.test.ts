@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findSyntaxProblem } from './syntax.js';
+import { findSyntaxProblem } from './syntax.ts';
 
 it.each([
   ['JSON', '\ufeff{"a": [1]}\r\n'],

@@ -1,9 +1,9 @@
 /** The syntax check that the console and `zkl` apply to a value before they store it. */
 import { type Document, isAlias, visit } from 'yaml';
-import { noBreakSpaceHint, yamlReason } from './syntax-hints.js';
-import { parseYaml } from './bounded-yaml.js';
+import { noBreakSpaceHint, yamlReason } from './syntax-hints.ts';
+import { parseYaml } from './bounded-yaml.ts';
 
-export { parseYaml, yamlSteps, type YamlSyntax } from './bounded-yaml.js';
+export { parseYaml, yamlSteps, type YamlSyntax } from './bounded-yaml.ts';
 
 /** The search for duplicate keys takes quadratic time, so larger texts skip it. */
 const UNIQUE_KEYS_CHARS_MAX = 100_000;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { demonstrationOf, MISTAKES } from '../../lab/src/texts/bug-descriptions.js';
-import { runSeed } from '../../simulator/src/core-entry.js';
-import { referenceOf } from './sample-answers.js';
-import { GraderBundle } from './grader-bundle.js';
-import { EXERCISES } from './exercises.js';
-import { WITNESSES } from './graders/checker.js';
-import { gradeLink } from './graders/grade-lab-link.js';
-import type { Solution } from './student-solution.js';
-import { codeToBreak } from './work-directory.js';
+import { demonstrationOf, MISTAKES } from '../../lab/src/texts/bug-descriptions.ts';
+import { runSeed } from '../../simulator/src/core-entry.ts';
+import { referenceOf } from './sample-answers.ts';
+import { GraderBundle } from './grader-bundle.ts';
+import { EXERCISES } from './exercises.ts';
+import { WITNESSES } from './graders/checker.ts';
+import { gradeLink } from './graders/grade-lab-link.ts';
+import type { Solution } from './student-solution.ts';
+import { codeToBreak } from './work-directory.ts';
 
 async function failureOf(solution: Solution, from: string, to: string, options = {}): Promise<string | undefined> {
   const edited = { ...solution, path: 'mine.ts', code: solution.code.replace(from, to) };

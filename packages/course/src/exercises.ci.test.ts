@@ -1,9 +1,9 @@
 /** Fails when a change to zkl's sources breaks a cut, an adapter or a scene. */
 import { beforeAll, expect, it } from 'vitest';
-import { referenceOf } from './sample-answers.js';
-import { GraderBundle } from './grader-bundle.js';
-import { applyCut } from './source-cuts.js';
-import { EXERCISES } from './exercises.js';
+import { referenceOf } from './sample-answers.ts';
+import { GraderBundle } from './grader-bundle.ts';
+import { applyCut } from './source-cuts.ts';
+import { EXERCISES } from './exercises.ts';
 
 let bundle: GraderBundle;
 beforeAll(async () => {

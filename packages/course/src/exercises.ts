@@ -1,7 +1,7 @@
 /** The exercises. `file` names the student's file, and also its starter, adapter and cuts. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { CUTS } from './source-cuts.js';
+import type { CUTS } from './source-cuts.ts';
 
 /** The first half of an exercise, in the lab. `hint` is for a link that misses the goal. */
 export type BreakIt =

@@ -1,12 +1,12 @@
 /** Bundles the graders with zkl's sources and students' code, and runs them. */
 import { createRequire, SourceMap, type SourceMapPayload } from 'node:module';
 import { compileFunction } from 'node:vm';
-import { bundle } from '../../../tools/lab/bundle.js';
-import type * as Graders from './graders/all.js';
-import type { Objection } from './graders/scenes-and-random-runs.js';
-import { BadSolution, placeOf, pointAt, type Solution } from './student-solution.js';
-import { buildWith } from './splice-student-code.js';
-import { withTimeout } from './with-timeout.js';
+import { bundle } from '../../../tools/lab/bundle.ts';
+import type * as Graders from './graders/all.ts';
+import type { Objection } from './graders/scenes-and-random-runs.ts';
+import { BadSolution, placeOf, pointAt, type Solution } from './student-solution.ts';
+import { buildWith } from './splice-student-code.ts';
+import { withTimeout } from './with-timeout.ts';
 
 export interface Verdict {
   readonly claim: string;

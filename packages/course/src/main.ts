@@ -1,13 +1,13 @@
 /** `npm run course`: starts exercises, grades them, and runs them. A failed check exits with 1. */
 import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError } from 'commander';
-import { CLUSTER_SIZE_MAX } from '../../cli/src/local-cluster/cluster-size.js';
-import { GraderBundle, type Verdict } from './grader-bundle.js';
-import { CUTS } from './source-cuts.js';
-import { EXERCISES, pageOf, type Exercise } from './exercises.js';
-import { runStudentCluster } from './run-student-cluster.js';
-import { BadSolution, type Solution } from './student-solution.js';
-import { codeToBreak, WorkDirectory } from './work-directory.js';
+import { CLUSTER_SIZE_MAX } from '../../cli/src/local-cluster/cluster-size.ts';
+import { GraderBundle, type Verdict } from './grader-bundle.ts';
+import { CUTS } from './source-cuts.ts';
+import { EXERCISES, pageOf, type Exercise } from './exercises.ts';
+import { runStudentCluster } from './run-student-cluster.ts';
+import { BadSolution, type Solution } from './student-solution.ts';
+import { codeToBreak, WorkDirectory } from './work-directory.ts';
 
 const COMMAND = 'npm run course --';
 

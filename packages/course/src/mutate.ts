@@ -2,10 +2,10 @@
  * `npx nx mutate course` grades every mutant of the reference answers with the scenes alone.
  * It fails if the graders accept one that is not listed here as harmless.
  */
-import { mutate } from '../../../tools/mutation/mutants.js';
-import { referenceOf } from './sample-answers.js';
-import { GraderBundle } from './grader-bundle.js';
-import { EXERCISES } from './exercises.js';
+import { mutate } from '../../../tools/mutation/mutants.ts';
+import { referenceOf } from './sample-answers.ts';
+import { GraderBundle } from './grader-bundle.ts';
+import { EXERCISES } from './exercises.ts';
 
 /** The changes that break no rule, and why. */
 const HARMLESS: Readonly<Record<string, string>> = {

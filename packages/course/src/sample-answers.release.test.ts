@@ -1,8 +1,8 @@
 /** To add an answer, append it to its file in `testdata`. */
 import { describe, expect, it } from 'vitest';
-import { answersTo, referenceOf } from './sample-answers.js';
-import { GraderBundle } from './grader-bundle.js';
-import { EXERCISES, starterOf } from './exercises.js';
+import { answersTo, referenceOf } from './sample-answers.ts';
+import { GraderBundle } from './grader-bundle.ts';
+import { EXERCISES, starterOf } from './exercises.ts';
 
 const EXPLANATION = /\nGiven: .+\nRight: .+\nYours: .+\nWhy: .+/;
 

@@ -11,8 +11,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { starterOf, type Exercise } from './exercises.js';
-import type { Solution } from './student-solution.js';
+import { starterOf, type Exercise } from './exercises.ts';
+import type { Solution } from './student-solution.ts';
 
 export interface Answer extends Solution {
   readonly name: string;

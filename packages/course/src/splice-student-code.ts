@@ -5,11 +5,11 @@
 import type { BuildFailure, OnLoadResult, Plugin } from 'esbuild';
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { noAssertions, ROOT } from '../../../tools/lab/bundle.js';
+import { noAssertions, ROOT } from '../../../tools/lab/bundle.ts';
 import { plant } from '../../../tools/planted/plant.mjs';
-import { applyCut, CUTS } from './source-cuts.js';
-import { BadSolution, placeOf, pointAt, type Solution } from './student-solution.js';
-import { inspectCode, limitLoops } from './student-code.js';
+import { applyCut, CUTS } from './source-cuts.ts';
+import { BadSolution, placeOf, pointAt, type Solution } from './student-solution.ts';
+import { inspectCode, limitLoops } from './student-code.ts';
 
 /** A simulation has limited loops and the switches of the planted bugs. A server has neither. */
 type Target = 'simulation' | 'server';

@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { EXERCISES } from './exercises.js';
-import { inspectCode, limitLoops } from './student-code.js';
+import { EXERCISES } from './exercises.ts';
+import { inspectCode, limitLoops } from './student-code.ts';
 
 const inspect = (code: string) => (): void => inspectCode({ exercise: EXERCISES[7]!, path: 'mine.ts', code });
 const inThirdLine = (line: string): string => `// Größe: 2 × 3\nexport function classify() {}\n${line}\n`;

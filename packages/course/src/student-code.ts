@@ -1,8 +1,8 @@
 /** Finds the faults that the text of a student's file shows, and limits its loops. */
 import type { ESTree } from 'rolldown/utils';
 import { parseSync, Visitor } from 'rolldown/utils';
-import { starterOf } from './exercises.js';
-import { BadSolution, pointAt, type Solution } from './student-solution.js';
+import { starterOf } from './exercises.ts';
+import { BadSolution, pointAt, type Solution } from './student-solution.ts';
 
 /** The longest loop that a grader needs goes over the bytes of a log file of 8 KiB. */
 const ITERATIONS_MAX = 100_000;

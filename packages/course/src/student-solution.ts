@@ -1,4 +1,4 @@
-import type { Exercise } from './exercises.js';
+import type { Exercise } from './exercises.ts';
 
 /** A student's code for one exercise. */
 export interface Solution {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withTimeout } from './with-timeout.js';
+import { withTimeout } from './with-timeout.ts';
 
 const block = (ms = Infinity): undefined => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 

@@ -1,6 +1,6 @@
 /** Ends a trial that hangs, but not one that was suspended or got little CPU time. */
 import { createContext, Script } from 'node:vm';
-import type { Objection, Trial } from './graders/scenes-and-random-runs.js';
+import type { Objection, Trial } from './graders/scenes-and-random-runs.ts';
 
 /** A trial that has used this share of the timeout as CPU time was not merely kept waiting. */
 const LOOP_SHARE = 2 / 3;

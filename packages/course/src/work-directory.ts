@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { decodeText } from '../../server/src/base/files/decode-text.js';
-import { buildPage } from '../../../tools/lab/build-page.js';
-import { ROOT } from '../../../tools/lab/bundle.js';
-import { CUTS } from './source-cuts.js';
-import { starterOf, type Exercise } from './exercises.js';
-import type { Solution } from './student-solution.js';
-import { buildWith } from './splice-student-code.js';
+import { decodeText } from '../../server/src/base/files/decode-text.ts';
+import { buildPage } from '../../../tools/lab/build-page.ts';
+import { ROOT } from '../../../tools/lab/bundle.ts';
+import { CUTS } from './source-cuts.ts';
+import { starterOf, type Exercise } from './exercises.ts';
+import type { Solution } from './student-solution.ts';
+import { buildWith } from './splice-student-code.ts';
 
 const LAST_CHECK = '.last-check';
 

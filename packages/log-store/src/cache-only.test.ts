@@ -1,10 +1,10 @@
 import { BlockMaker } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import type { Disk, DiskFile } from './disk/disk.js';
-import { SEGMENT_HEADER_BYTES } from './base/format.js';
-import type { DiskOperation } from './disk/disk-operation.js';
-import { MemoryDisk } from './disk/memory-disk.js';
-import { openAndRead, storeOn } from './testing/test-store.js';
+import type { Disk, DiskFile } from './disk/disk.ts';
+import { SEGMENT_HEADER_BYTES } from './base/format.ts';
+import type { DiskOperation } from './disk/disk-operation.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import { openAndRead, storeOn } from './testing/test-store.ts';
 
 /** A random source for `crash` that loses everything that is not durable. */
 const NOTHING_KEPT = (): number => 0;

@@ -7,10 +7,10 @@
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { sample } from '@zkl/dev-tools/sample';
 import { describe, expect, it } from 'vitest';
-import { SECTOR_BYTES } from './base/format.js';
-import type { CrashFate } from './disk/memory-file.js';
-import { check, type CrashPoint, type Step, trace } from './testing/test-crash.js';
-import { Tally } from './testing/crash-outcome-tally.js';
+import { SECTOR_BYTES } from './base/format.ts';
+import type { CrashFate } from './disk/memory-file.ts';
+import { check, type CrashPoint, type Step, trace } from './testing/test-crash.ts';
+import { Tally } from './testing/crash-outcome-tally.ts';
 
 /**
  * Returns a scenario with every kind of step: appends, a truncation, a segment rollover, saved and

@@ -4,9 +4,9 @@ import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { MemoryDisk } from './disk/memory-disk.js';
-import { check, type Step, trace } from './testing/test-crash.js';
-import { storeOn, TINY } from './testing/test-store.js';
+import type { MemoryDisk } from './disk/memory-disk.ts';
+import { check, type Step, trace } from './testing/test-crash.ts';
+import { storeOn, TINY } from './testing/test-store.ts';
 
 /** Returns a scenario with appends, truncations, hard states, and saved and installed snapshots. */
 function scenario(): Step[] {

@@ -2,10 +2,10 @@ import { compareZxid } from '@zkl/consensus';
 import { BlockMaker, type ComparableBlock } from '@zkl/consensus/testing';
 import { sample } from '@zkl/dev-tools/sample';
 import { describe, expect, it } from 'vitest';
-import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './base/format.js';
-import { MemoryDisk } from './disk/memory-disk.js';
-import { Tally } from './testing/crash-outcome-tally.js';
-import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
+import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './base/format.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import { Tally } from './testing/crash-outcome-tally.ts';
+import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.ts';
 
 /** An odd stride still flips each of the eight bits. */
 const STRIDE = Math.ceil(9 / sample(1, 1, 9)) | 1;

@@ -1,9 +1,9 @@
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { FileLogStore } from './file-log-store.js';
-import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from './base/errors.js';
-import { checkFiles, checkDirectory, explainDenial } from './directory/permissions.js';
-import { lockFolder } from './directory/directory-lock.js';
+import { FileLogStore } from './file-log-store.ts';
+import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from './base/errors.ts';
+import { checkFiles, checkDirectory, explainDenial } from './directory/permissions.ts';
+import { lockFolder } from './directory/directory-lock.ts';
 import {
   LOCK_SOCKET_NAME,
   HARD_STATE_FILE,
@@ -14,20 +14,20 @@ import {
   sequenceOf,
   snapshotZxidOf,
   TEMPORARY_SUFFIX,
-} from './base/format.js';
-import { GIT_IGNORE_FILE, writeGitIgnore } from './directory/git-ignore.js';
-import { createHardState, HARD_STATE_ZERO } from './directory/hard-state-file.js';
+} from './base/format.ts';
+import { GIT_IGNORE_FILE, writeGitIgnore } from './directory/git-ignore.ts';
+import { createHardState, HARD_STATE_ZERO } from './directory/hard-state-file.ts';
 import {
   LOST_DIRECTORY_ADVICE,
   readIdentity,
   refuseInvalidIdentity,
   writeIdentity,
   type FolderIdentity,
-} from './directory/identity.js';
-import { nodeDisk } from './disk/node-disk.js';
-import { nudgeThreadPool } from './disk/nudge-thread-pool.js';
-import type { FileLogStoreOptions } from './options.js';
-import { endSteps } from './directory/swap-in-restored-data.js';
+} from './directory/identity.ts';
+import { nodeDisk } from './disk/node-disk.ts';
+import { nudgeThreadPool } from './disk/nudge-thread-pool.ts';
+import type { FileLogStoreOptions } from './options.ts';
+import { endSteps } from './directory/swap-in-restored-data.ts';
 
 /** The cluster and server that a data directory must belong to, and the options of its store. */
 export interface DataFolderOptions extends FolderIdentity, Omit<FileLogStoreOptions, 'folder' | 'disk' | 'release'> {

@@ -1,11 +1,11 @@
 import { compareZxid, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, comparableBlock, pattern } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import type { LogStoreError } from './base/errors.js';
-import type { DiskOperation } from './disk/disk-operation.js';
-import { MemoryDisk } from './disk/memory-disk.js';
-import type { FileLogStore } from './file-log-store.js';
-import { DIRECTORY, openAndRead, readBlocks, storeOn } from './testing/test-store.js';
+import type { LogStoreError } from './base/errors.ts';
+import type { DiskOperation } from './disk/disk-operation.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import type { FileLogStore } from './file-log-store.ts';
+import { DIRECTORY, openAndRead, readBlocks, storeOn } from './testing/test-store.ts';
 
 const code = (expected: string): unknown => expect.objectContaining({ code: expected });
 

@@ -4,9 +4,9 @@ import { BlockMaker } from '@zkl/consensus/testing';
 import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, test } from 'vitest';
-import { MemoryDisk } from './disk/memory-disk.js';
-import type { FileLogStore } from './file-log-store.js';
-import { openAndRead } from './testing/test-store.js';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import type { FileLogStore } from './file-log-store.ts';
+import { openAndRead } from './testing/test-store.ts';
 
 const bytesOf = (...texts: string[]): Buffer[] => texts.map((text) => Buffer.from(text));
 

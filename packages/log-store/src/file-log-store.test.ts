@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { logStoreSuite } from '@zkl/consensus/testing';
 import { sample } from '@zkl/dev-tools/sample';
 import { describe } from 'vitest';
-import { FileLogStore } from './file-log-store.js';
-import { MemoryDisk } from './disk/memory-disk.js';
+import { FileLogStore } from './file-log-store.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
 
 const tiny = { segmentBytes: 8192, cacheBytes: 4000, logRetainedBytes: 10_000, indexEveryBytes: 1000 };
 

@@ -28,12 +28,12 @@ import {
   writeFault,
   zxidFault,
 } from '@zkl/consensus/internal';
-import { entriesAfter, type LogEntry } from './log/entries-after.js';
-import { EntryAppender } from './log/entry-appender.js';
-import { hasForeignRecord } from './log/record.js';
-import { DamageMarker } from './directory/damage-marker.js';
-import { BlockCache } from './log/block-cache.js';
-import { EpochMarks } from './log/epoch-leader-tracker.js';
+import { entriesAfter, type LogEntry } from './log/entries-after.ts';
+import { EntryAppender } from './log/entry-appender.ts';
+import { hasForeignRecord } from './log/record.ts';
+import { DamageMarker } from './directory/damage-marker.ts';
+import { BlockCache } from './log/block-cache.ts';
+import { EpochMarks } from './log/epoch-leader-tracker.ts';
 import {
   directoryLost,
   diskError,
@@ -42,26 +42,26 @@ import {
   isStoreFailure,
   LogStoreError,
   refuse,
-} from './base/errors.js';
-import { DirectoryFormat } from './directory/directory-format.js';
-import { FORMAT_OF_MEMBERS } from './base/format.js';
-import { HardStateFile } from './directory/hard-state-file.js';
-import { LogIndex } from './log/log-index.js';
-import { readFromDisk, type ReadAhead } from './log/log-reader.js';
-import { LogWriter, type WritePlan } from './log/log-writer.js';
-import { Mutex } from './base/mutex.js';
-import { isNodeDisk } from './disk/node-disk.js';
-import { nudgeThreadPool } from './disk/nudge-thread-pool.js';
-import { describeMissingFiles, fingerprintOf, isReplaced } from './directory/detect-replaced-files.js';
-import { Notes } from './directory/metadata-entries-file.js';
-import { type FileLogStoreOptions, settingsOf, type StoreSettings } from './options.js';
-import { recoverDirectory, type Recovery } from './directory/recovery.js';
-import type { SegmentFile } from './log/segment-file.js';
-import { finishSettingAside } from './directory/set-aside.js';
-import { openSnapshotFile } from './snapshot/snapshot-file.js';
-import { SnapshotStore } from './snapshot/snapshot-store.js';
-import { UnfinishedSnapshots } from './snapshot/unfinished-snapshots.js';
-import { type DirectoryScan, scanDirectory } from './directory/directory-scan.js';
+} from './base/errors.ts';
+import { DirectoryFormat } from './directory/directory-format.ts';
+import { FORMAT_OF_MEMBERS } from './base/format.ts';
+import { HardStateFile } from './directory/hard-state-file.ts';
+import { LogIndex } from './log/log-index.ts';
+import { readFromDisk, type ReadAhead } from './log/log-reader.ts';
+import { LogWriter, type WritePlan } from './log/log-writer.ts';
+import { Mutex } from './base/mutex.ts';
+import { isNodeDisk } from './disk/node-disk.ts';
+import { nudgeThreadPool } from './disk/nudge-thread-pool.ts';
+import { describeMissingFiles, fingerprintOf, isReplaced } from './directory/detect-replaced-files.ts';
+import { Notes } from './directory/metadata-entries-file.ts';
+import { type FileLogStoreOptions, settingsOf, type StoreSettings } from './options.ts';
+import { recoverDirectory, type Recovery } from './directory/recovery.ts';
+import type { SegmentFile } from './log/segment-file.ts';
+import { finishSettingAside } from './directory/set-aside.ts';
+import { openSnapshotFile } from './snapshot/snapshot-file.ts';
+import { SnapshotStore } from './snapshot/snapshot-store.ts';
+import { UnfinishedSnapshots } from './snapshot/unfinished-snapshots.ts';
+import { type DirectoryScan, scanDirectory } from './directory/directory-scan.ts';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 

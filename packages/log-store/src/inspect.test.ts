@@ -1,9 +1,9 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import { inspectFolder } from './inspect.js';
-import { MemoryDisk } from './disk/memory-disk.js';
-import { fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
+import { inspectFolder } from './inspect.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import { fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.ts';
 
 async function filled(): Promise<MemoryDisk> {
   const device = new MemoryDisk();

@@ -1,14 +1,14 @@
 import type { Block, HardState, LoggedMemberList, Zxid } from '@zkl/consensus';
-import { readDamage } from './directory/damage-file.js';
-import type { Disk } from './disk/disk.js';
-import { diskError, LogStoreError } from './base/errors.js';
-import { type FolderIdentity, readIdentity } from './directory/identity.js';
-import { LogIndex } from './log/log-index.js';
-import type { ScannedSegment } from './log/log-scan.js';
-import { nodeDisk } from './disk/node-disk.js';
-import type { LogPosition } from './log/segment-file.js';
-import { verifySnapshot } from './snapshot/snapshot-file.js';
-import { scanDirectory } from './directory/directory-scan.js';
+import { readDamage } from './directory/damage-file.ts';
+import type { Disk } from './disk/disk.ts';
+import { diskError, LogStoreError } from './base/errors.ts';
+import { type FolderIdentity, readIdentity } from './directory/identity.ts';
+import { LogIndex } from './log/log-index.ts';
+import type { ScannedSegment } from './log/log-scan.ts';
+import { nodeDisk } from './disk/node-disk.ts';
+import type { LogPosition } from './log/segment-file.ts';
+import { verifySnapshot } from './snapshot/snapshot-file.ts';
+import { scanDirectory } from './directory/directory-scan.ts';
 
 export interface InspectedSegment {
   readonly name: string;

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { encodeSnapshotPrefix, endOf, formatZxid, type Block, type LoggedMemberList } from '@zkl/consensus';
 import { BlockMaker, pattern, sampleMemberList } from '@zkl/consensus/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openDataFolder } from './data-directory.js';
-import { snapshotName } from './base/format.js';
-import { writeIdentity } from './directory/identity.js';
-import { inspectFolder } from './inspect.js';
-import { MemoryDisk } from './disk/memory-disk.js';
-import { recordOf } from './log/record.js';
-import { RestoreTarget } from './restore-target.js';
-import { readStoppedFolder } from './directory/read-offline-data.js';
-import { DIRECTORY, storeOn } from './testing/test-store.js';
+import { openDataFolder } from './data-directory.ts';
+import { snapshotName } from './base/format.ts';
+import { writeIdentity } from './directory/identity.ts';
+import { inspectFolder } from './inspect.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import { recordOf } from './log/record.ts';
+import { RestoreTarget } from './restore-target.ts';
+import { readStoppedFolder } from './directory/read-offline-data.ts';
+import { DIRECTORY, storeOn } from './testing/test-store.ts';
 
 const IDENTITY = { clusterId: 'orders', serverId: 1 };
 

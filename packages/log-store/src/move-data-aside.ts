@@ -1,9 +1,9 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { LogStoreError, systemCodeOf } from './base/errors.js';
-import { LOCK_FILE, LOCK_SOCKET_NAME } from './base/format.js';
-import { lockFolder } from './directory/directory-lock.js';
-import { nodeDisk } from './disk/node-disk.js';
+import { LogStoreError, systemCodeOf } from './base/errors.ts';
+import { LOCK_FILE, LOCK_SOCKET_NAME } from './base/format.ts';
+import { lockFolder } from './directory/directory-lock.ts';
+import { nodeDisk } from './disk/node-disk.ts';
 
 const INFIX = '.before-';
 

@@ -2,11 +2,11 @@ import { Readable } from 'node:stream';
 import { encodeSnapshotPrefix, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, pattern, sampleMemberList } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
-import { DAMAGE_FILE, DAMAGED_DIRECTORY, HARD_STATE_FILE_BYTES } from './base/format.js';
-import { writeIdentity } from './directory/identity.js';
-import { MemoryDisk } from './disk/memory-disk.js';
-import { DIRECTORY, fillDirectory, openAndRead, storeOn } from './testing/test-store.js';
-import { StrictDisk } from './testing/test-strict-disk.js';
+import { DAMAGE_FILE, DAMAGED_DIRECTORY, HARD_STATE_FILE_BYTES } from './base/format.ts';
+import { writeIdentity } from './directory/identity.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import { DIRECTORY, fillDirectory, openAndRead, storeOn } from './testing/test-store.ts';
+import { StrictDisk } from './testing/test-strict-disk.ts';
 
 it.each(['with', 'without'])('each call of a store %s an identity is durable when it resolves', async (identity) => {
   const device = new MemoryDisk();

@@ -1,8 +1,8 @@
 import { endOf, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, comparableBlock } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
-import { MemoryDisk } from './disk/memory-disk.js';
-import { openAndRead, readBlocks, storeOn } from './testing/test-store.js';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import { openAndRead, readBlocks, storeOn } from './testing/test-store.ts';
 
 it.each([
   ['segmentBytes', 4095],

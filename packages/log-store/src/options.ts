@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
-import type { Disk } from './disk/disk.js';
-import { nodeDisk } from './disk/node-disk.js';
+import type { Disk } from './disk/disk.ts';
+import { nodeDisk } from './disk/node-disk.ts';
 
 export interface FileLogStoreOptions {
   /**

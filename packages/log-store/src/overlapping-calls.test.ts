@@ -3,9 +3,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { BlockMaker, digest, pattern } from '@zkl/consensus/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { MemoryDisk } from './disk/memory-disk.js';
-import type { FileLogStore } from './file-log-store.js';
-import { DIRECTORY, openAndRead, readSnapshot, storeOn } from './testing/test-store.js';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import type { FileLogStore } from './file-log-store.ts';
+import { DIRECTORY, openAndRead, readSnapshot, storeOn } from './testing/test-store.ts';
 
 const [OLD, NEW] = [pattern(10, 1), pattern(10, 2)];
 

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Block } from '@zkl/consensus';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openDataFolder } from './data-directory.js';
-import { MemoryDisk } from './disk/memory-disk.js';
-import type { FileLogStore } from './file-log-store.js';
-import { inspectFolder } from './inspect.js';
-import { fillDirectory } from './testing/test-store.js';
+import { openDataFolder } from './data-directory.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
+import type { FileLogStore } from './file-log-store.ts';
+import { inspectFolder } from './inspect.ts';
+import { fillDirectory } from './testing/test-store.ts';
 
 const releases = fileURLToPath(new URL('../testdata/releases/', import.meta.url));
 

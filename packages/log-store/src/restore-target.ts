@@ -1,10 +1,10 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { encodeSnapshotPrefix, type HardState, type LoggedMemberList, type Zxid } from '@zkl/consensus';
-import { checkIdentity, prepareDirectory, refuseForeign } from './data-directory.js';
-import { LogStoreError } from './base/errors.js';
-import { FileLogStore } from './file-log-store.js';
-import { type FolderLock, lockFolder } from './directory/directory-lock.js';
+import { checkIdentity, prepareDirectory, refuseForeign } from './data-directory.ts';
+import { LogStoreError } from './base/errors.ts';
+import { FileLogStore } from './file-log-store.ts';
+import { type FolderLock, lockFolder } from './directory/directory-lock.ts';
 import {
   HARD_STATE_FILE,
   META_FILE,
@@ -12,13 +12,13 @@ import {
   RESTORE_DIRECTORY,
   sequenceOf,
   snapshotZxidOf,
-} from './base/format.js';
-import { readHardState } from './directory/hard-state-file.js';
-import { type FolderIdentity, refuseInvalidIdentity, writeIdentity } from './directory/identity.js';
-import { nodeDisk } from './disk/node-disk.js';
-import { movedCopiesOf } from './move-data-aside.js';
-import { readableIdentity, readStoppedFolder } from './directory/read-offline-data.js';
-import { swapData, rollBackInterruptedSwap } from './directory/swap-in-restored-data.js';
+} from './base/format.ts';
+import { readHardState } from './directory/hard-state-file.ts';
+import { type FolderIdentity, refuseInvalidIdentity, writeIdentity } from './directory/identity.ts';
+import { nodeDisk } from './disk/node-disk.ts';
+import { movedCopiesOf } from './move-data-aside.ts';
+import { readableIdentity, readStoppedFolder } from './directory/read-offline-data.ts';
+import { swapData, rollBackInterruptedSwap } from './directory/swap-in-restored-data.ts';
 
 /** The names of subdirectories that hold this directory's earlier data. */
 const EARLIER_DATA = /^(?:before-restore|set-aside)-\d+$/;

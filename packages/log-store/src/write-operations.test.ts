@@ -1,8 +1,8 @@
 import { BlockMaker } from '@zkl/consensus/testing';
 import { expect, test } from 'vitest';
-import { FileLogStore } from './file-log-store.js';
-import type { DiskOperation } from './disk/disk-operation.js';
-import { MemoryDisk } from './disk/memory-disk.js';
+import { FileLogStore } from './file-log-store.ts';
+import type { DiskOperation } from './disk/disk-operation.ts';
+import { MemoryDisk } from './disk/memory-disk.ts';
 
 /** Counts disk operations, which determine a write's speed and are the same on every machine. */
 test('a batch of blocks takes one durable disk write, and no separate sync', async () => {

@@ -15,7 +15,7 @@ import {
   WhileLeading,
   ZKL_CLIENT,
   ZklModule,
-} from './index.js';
+} from './index.ts';
 
 const waiting = { timeout: 30_000, interval: 10 };
 

@@ -3,12 +3,12 @@ import type { OnApplicationBootstrap, OnModuleDestroy } from '@nestjs/common';
 import type { DiscoveryService, ModuleRef } from '@nestjs/core';
 import { schedule, type Client, type ScheduledJob } from '@zkl/client-sdk';
 import { diagnosticsOf, Drain, drainOf, Work } from '@zkl/client-sdk/internal';
-import { findJobs, type Job } from './find-scheduled-jobs.js';
-import { Leaderships } from './leaderships.js';
-import { lifecycleOf, whenDestroyed } from './lifecycle.js';
-import { nameOf, Providers, type Decorated } from './provider-discovery.js';
-import { reportUnfinishedStart } from './stalled-startup-warning.js';
-import { LEADERSHIP } from './while-leading.js';
+import { findJobs, type Job } from './find-scheduled-jobs.ts';
+import { Leaderships } from './leaderships.ts';
+import { lifecycleOf, whenDestroyed } from './lifecycle.ts';
+import { nameOf, Providers, type Decorated } from './provider-discovery.ts';
+import { reportUnfinishedStart } from './stalled-startup-warning.ts';
+import { LEADERSHIP } from './while-leading.ts';
 
 const GRACE_POLL_MS = 50;
 

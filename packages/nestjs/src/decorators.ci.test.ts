@@ -5,7 +5,7 @@ import { Interval } from '@nestjs/schedule';
 import type { Client } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { currentLock, Locked, OnlyOne, WhileLeading, ZKL_CLIENT, ZklModule } from './index.js';
+import { currentLock, Locked, OnlyOne, WhileLeading, ZKL_CLIENT, ZklModule } from './index.ts';
 
 let cluster: TestCluster;
 let client: Client;

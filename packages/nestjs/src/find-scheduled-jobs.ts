@@ -2,9 +2,9 @@
 import { Logger } from '@nestjs/common';
 import type { ScheduleOptions } from '@zkl/client-sdk';
 import { jobSettingsOf } from '@zkl/client-sdk/internal';
-import type { Decorated, Providers } from './provider-discovery.js';
-import { ONLY_ONE, SCHEDULES, type JobDefinition } from './scheduled.js';
-import type { AnyMethod } from './wrap-method.js';
+import type { Decorated, Providers } from './provider-discovery.ts';
+import { ONLY_ONE, SCHEDULES, type JobDefinition } from './scheduled.ts';
+import type { AnyMethod } from './wrap-method.ts';
 
 /** The injection token of the options of `ScheduleModule` in `@nestjs/schedule`. */
 const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';

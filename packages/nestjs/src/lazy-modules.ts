@@ -1,6 +1,6 @@
 /** Nest calls no hooks for a lazy module, so only `LazyModuleLoader` can report one. */
 import { LazyModuleLoader, ModuleRef, type ModulesContainer } from '@nestjs/core';
-import type { NestModule } from './provider-discovery.js';
+import type { NestModule } from './provider-discovery.ts';
 
 /** Makes `load` call `check` with the module and all that it imports, and reject if that throws. */
 export function checkEachLoad(

@@ -5,10 +5,10 @@
  */
 import { Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
 import { DiscoveryService, LazyModuleLoader, ModulesContainer, type ModuleRef } from '@nestjs/core';
-import { checkEachLoad } from './lazy-modules.js';
-import { Providers, type NestModule, type Wrapper } from './provider-discovery.js';
-import { SCHEDULES } from './scheduled.js';
-import { LEADERSHIP } from './while-leading.js';
+import { checkEachLoad } from './lazy-modules.ts';
+import { Providers, type NestModule, type Wrapper } from './provider-discovery.ts';
+import { SCHEDULES } from './scheduled.ts';
+import { LEADERSHIP } from './while-leading.ts';
 
 /** Work that runs only while the whole application does. */
 interface Service {

@@ -13,9 +13,9 @@ import {
 } from '@zkl/client-sdk/internal';
 import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
 import { withLock, type Held, type WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
-import type { BackgroundWork } from './background-work.js';
-import { closeIfUnreachable } from './close-if-unreachable.js';
-import { LockWaits } from './shutdown-lock-waits.js';
+import type { BackgroundWork } from './background-work.ts';
+import { closeIfUnreachable } from './close-if-unreachable.ts';
+import { LockWaits } from './shutdown-lock-waits.ts';
 
 type Shutdown = Pick<BackgroundWork, 'stopping' | 'graceLeftMs'>;
 

@@ -1,7 +1,7 @@
 import type { WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
-import { clientOf, giveOptional } from './client-injection.js';
-import { LockedCalls } from './locked-calls.js';
-import { wrapMethod } from './wrap-method.js';
+import { clientOf, giveOptional } from './client-injection.ts';
+import { LockedCalls } from './locked-calls.ts';
+import { wrapMethod } from './wrap-method.ts';
 import { checkSetupArguments } from '@zkl/client-sdk/internal';
 
 /** The property in which Nest injects the application's {@link LockedCalls}. */

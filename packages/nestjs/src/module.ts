@@ -1,13 +1,13 @@
 import { Global, Module, type DynamicModule } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService, HttpAdapterHost, ModuleRef } from '@nestjs/core';
 import type { Client } from '@zkl/client-sdk';
-import { BackgroundWork } from './background-work.js';
-import { ZKL_CLIENT } from './client-injection.js';
-import { ClusterHealth } from './health.js';
-import { KeepAlive } from './end-http-keep-alive.js';
-import { LifecycleModule } from './lifecycle.js';
-import { LockedCalls } from './locked-calls.js';
-import { clientFor, configurable, cronJobsOf, graceOf, hasClient, type ZklModuleOptions } from './options.js';
+import { BackgroundWork } from './background-work.ts';
+import { ZKL_CLIENT } from './client-injection.ts';
+import { ClusterHealth } from './health.ts';
+import { KeepAlive } from './end-http-keep-alive.ts';
+import { LifecycleModule } from './lifecycle.ts';
+import { LockedCalls } from './locked-calls.ts';
+import { clientFor, configurable, cronJobsOf, graceOf, hasClient, type ZklModuleOptions } from './options.ts';
 import { checkSetupArguments } from '@zkl/client-sdk/internal';
 
 /**

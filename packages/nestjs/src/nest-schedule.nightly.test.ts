@@ -6,7 +6,7 @@ import { Test } from '@nestjs/testing';
 import { Schedules } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Scheduled, WhileLeading, ZklModule } from './index.js';
+import { Scheduled, WhileLeading, ZklModule } from './index.ts';
 
 const RARELY = '0 0 29 2 *';
 let cluster: TestCluster;

@@ -1,10 +1,10 @@
 import type { Client } from '@zkl/client-sdk';
 import { checkSetupArguments, drainOf } from '@zkl/client-sdk/internal';
 import { onlyOne, type OnlyOneOptions } from '@zkl/client-sdk/recipes/only-one';
-import { BackgroundWork } from './background-work.js';
-import { clientOf, giveOptional } from './client-injection.js';
-import { ONLY_ONE } from './scheduled.js';
-import { wrapMethod, type AnyMethod } from './wrap-method.js';
+import { BackgroundWork } from './background-work.ts';
+import { clientOf, giveOptional } from './client-injection.ts';
+import { ONLY_ONE } from './scheduled.ts';
+import { wrapMethod, type AnyMethod } from './wrap-method.ts';
 
 /** The metadata key under which `@Interval` of `@nestjs/schedule` stores its period. */
 const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';

@@ -3,7 +3,7 @@ import { NestFactory } from '@nestjs/core';
 import { createClient } from '@zkl/client-sdk';
 import { diagnosticsOf } from '@zkl/client-sdk/internal';
 import { expect, it, vi } from 'vitest';
-import { ZKL_CLIENT, ZklModule, type ZklModuleOptions } from './index.js';
+import { ZKL_CLIENT, ZklModule, type ZklModuleOptions } from './index.ts';
 
 async function timeoutOf(module: DynamicModule): Promise<number> {
   const app = await NestFactory.createApplicationContext(module, { logger: false, abortOnError: false });

@@ -11,7 +11,7 @@ import {
 import { LazyModuleLoader, NestFactory } from '@nestjs/core';
 import { createClient } from '@zkl/client-sdk';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { InjectClient, Locked, Scheduled, WhileLeading, ZklModule } from './index.js';
+import { InjectClient, Locked, Scheduled, WhileLeading, ZklModule } from './index.ts';
 
 // Nothing here needs a server.
 const client = createClient({ endpoints: ['127.0.0.1:1'] });

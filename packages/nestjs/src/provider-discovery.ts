@@ -1,5 +1,5 @@
 import { MetadataScanner, type DiscoveryService } from '@nestjs/core';
-import type { AnyMethod } from './wrap-method.js';
+import type { AnyMethod } from './wrap-method.ts';
 
 /** Nest's record of a provider or controller. */
 export type Wrapper = ReturnType<DiscoveryService['getProviders']>[number];

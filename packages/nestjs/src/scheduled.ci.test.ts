@@ -4,7 +4,7 @@ import { CronExpression } from '@nestjs/schedule';
 import { Schedules, type Client } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { currentLock, Locked, OnlyOne, Scheduled, ZklModule, type ScheduledRun } from './index.js';
+import { currentLock, Locked, OnlyOne, Scheduled, ZklModule, type ScheduledRun } from './index.ts';
 
 const RARELY = '0 0 29 2 *';
 let cluster: TestCluster;

@@ -7,8 +7,8 @@ import { HttpAdapterHost, NestFactory } from '@nestjs/core';
 import { Schedules, withLock, type Client, type ScheduledRun } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { ZKL_CLIENT } from './client-injection.js';
-import { currentLock, Locked, OnlyOne, Scheduled, WhileLeading, ZklModule, type ZklModuleOptions } from './index.js';
+import { ZKL_CLIENT } from './client-injection.ts';
+import { currentLock, Locked, OnlyOne, Scheduled, WhileLeading, ZklModule, type ZklModuleOptions } from './index.ts';
 
 const RARELY = '0 0 29 2 *';
 let cluster: TestCluster;

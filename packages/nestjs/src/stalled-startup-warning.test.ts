@@ -3,7 +3,7 @@ import { Logger, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { startTestCluster } from '@zkl/testing';
 import { afterEach, expect, it, vi } from 'vitest';
-import { WhileLeading, ZklModule } from './index.js';
+import { WhileLeading, ZklModule } from './index.ts';
 
 afterEach(() => void vi.useRealTimers().restoreAllMocks());
 

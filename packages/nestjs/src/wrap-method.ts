@@ -1,5 +1,5 @@
 import 'reflect-metadata';
-import { giveClient } from './client-injection.js';
+import { giveClient } from './client-injection.ts';
 
 /** Any method. Its result is a promise, or is wrapped in one. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Only `any` takes every method.

@@ -2,7 +2,7 @@ import { startTestCluster, type TestCluster } from '@zkl/testing';
 import * as newest from 'node-cron';
 import * as oldest from 'node-cron-4.4.1';
 import { describe, expect, it } from 'vitest';
-import { zklCoordinator } from './index.js';
+import { zklCoordinator } from './index.ts';
 
 /** What became of each firing of three machines, by its planned time. */
 class Firings {

@@ -7,10 +7,10 @@ import {
   type DescService,
 } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
-import * as leanInspect from './gen/lean-inspect.js';
-import * as leanLock from './gen/lean-lock.js';
-import * as leanExports from './gen/lean.js';
-import * as full from './index.js';
+import * as leanInspect from './gen/lean-inspect.ts';
+import * as leanLock from './gen/lean-lock.ts';
+import * as leanExports from './gen/lean.ts';
+import * as full from './index.ts';
 
 const { describeZnodeMethod, ...lean } = leanExports;
 

@@ -19,7 +19,7 @@ import {
   snakeCase,
   TYPE_ENUM,
   TYPE_MESSAGE,
-} from './file-descriptor-linker.js';
+} from './file-descriptor-linker.ts';
 
 type ByName<T> = Readonly<Record<string, T>>;
 

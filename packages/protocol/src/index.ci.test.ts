@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import * as entry from './index.js';
+import * as entry from './index.ts';
 
 const folder = new URL('./gen/zkl/v1/', import.meta.url);
 const files = readdirSync(folder).filter((name) => name.endsWith('_pb.ts'));

@@ -1,3 +1,3 @@
-export * from './gen/zkl/peer/v1/about_pb.js';
-export * from './gen/zkl/peer/v1/word_pb.js';
-export * from './gen/zkl/peer/v1/member_request_pb.js';
+export * from './gen/zkl/peer/v1/about_pb.ts';
+export * from './gen/zkl/peer/v1/word_pb.ts';
+export * from './gen/zkl/peer/v1/member_request_pb.ts';

@@ -1,6 +1,6 @@
 import { onAbort } from '@zkl/client-sdk/internal/signals';
-import { ExecutionError, ResourceLockedError } from './errors.js';
-import type { Lock } from './lock.js';
+import { ExecutionError, ResourceLockedError } from './errors.ts';
+import type { Lock } from './lock.ts';
 
 /** The signal that `using` passes on. If the lock is lost, it is aborted and `error` is set. */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };

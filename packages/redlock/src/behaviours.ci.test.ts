@@ -3,9 +3,9 @@
 import { createRequire } from 'node:module';
 import { startTestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import * as ours from './index.js';
-import { isRedisInstalled, startRedis } from './testing/redis.js';
-import * as oursV4 from './v4/index.js';
+import * as ours from './index.ts';
+import { isRedisInstalled, startRedis } from './testing/redis.ts';
+import * as oursV4 from './v4/index.ts';
 
 const delay = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -4,7 +4,7 @@ import { acquireLease } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ExecutionError, Redlock } from './index.js';
+import { ExecutionError, Redlock } from './index.ts';
 
 const once = { retryCount: 0 };
 const forEver = { retryCount: -1 };

@@ -1,5 +1,5 @@
-export { ExecutionError, ResourceLockedError, type ExecutionResult, type ExecutionStats } from './errors.js';
-export { Lock, type LockOwner } from './lock.js';
-export type { RedlockAbortSignal } from './auto-extended-lock.js';
-export { Redlock } from './redlock.js';
-export type { Settings } from './settings.js';
+export { ExecutionError, ResourceLockedError, type ExecutionResult, type ExecutionStats } from './errors.ts';
+export { Lock, type LockOwner } from './lock.ts';
+export type { RedlockAbortSignal } from './auto-extended-lock.ts';
+export { Redlock } from './redlock.ts';
+export type { Settings } from './settings.ts';

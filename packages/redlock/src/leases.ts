@@ -23,8 +23,8 @@ import {
   type Work,
 } from '@zkl/client-sdk/internal';
 import { joinSignals } from '@zkl/client-sdk/internal/signals';
-import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
-import { LocalQueues, type LocalEntry } from './local-queues.js';
+import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.ts';
+import { LocalQueues, type LocalEntry } from './local-queues.ts';
 
 /** The longest deadline that the client accepts for a call, in milliseconds. */
 const TIMEOUT_MS_MAX = 3_600_000;

@@ -1,4 +1,4 @@
-import type { ExecutionResult, ExecutionStats } from './errors.js';
+import type { ExecutionResult, ExecutionStats } from './errors.ts';
 
 /** The methods that a lock needs from the `Redlock` that created it. */
 export interface LockOwner {

@@ -1,13 +1,13 @@
 import { EventEmitter } from 'node:events';
 import type { Client } from '@zkl/client-sdk';
-import { ExecutionError, ResourceLockedError, type ExecutionResult } from './errors.js';
-import { KeptLock, type RedlockAbortSignal } from './auto-extended-lock.js';
-import { Leases, Taken, type FreshLease } from './leases.js';
-import { Lock } from './lock.js';
-import { oneClient } from './extract-single-client.js';
-import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from './settings.js';
+import { ExecutionError, ResourceLockedError, type ExecutionResult } from './errors.ts';
+import { KeptLock, type RedlockAbortSignal } from './auto-extended-lock.ts';
+import { Leases, Taken, type FreshLease } from './leases.ts';
+import { Lock } from './lock.ts';
+import { oneClient } from './extract-single-client.ts';
+import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from './settings.ts';
 import { checkArguments, drainOf, Work } from '@zkl/client-sdk/internal';
-import { emitGuarded } from './emit-guarded.js';
+import { emitGuarded } from './emit-guarded.ts';
 
 interface Executed<T> extends ExecutionResult {
   readonly value: T;

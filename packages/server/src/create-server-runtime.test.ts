@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { requireNode } from './base/process/require-nodejs.js';
-import { createServer } from './create-server.js';
-import { restoreServer } from './restore-server.js';
+import { requireNode } from './base/process/require-nodejs.ts';
+import { createServer } from './create-server.ts';
+import { restoreServer } from './restore-server.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

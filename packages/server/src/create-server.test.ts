@@ -9,12 +9,12 @@ import { jsonCodec, liveValue } from '@zkl/client-sdk';
 import { LogStoreError, openDataFolder } from '@zkl/log-store';
 import { RegisterService } from '@zkl/protocol';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createServer, type CreateServerOptions } from './create-server.js';
-import { deferred } from './base/deferred.js';
-import { ServerError, type ServerErrorCode } from './base/errors/server-error.js';
-import { silentLogger, type LogFields, type Logger } from './base/logging/logger.js';
-import { createServerIn } from './testing/index.js';
-import type { ZklServer } from './zkl-server.js';
+import { createServer, type CreateServerOptions } from './create-server.ts';
+import { deferred } from './base/deferred.ts';
+import { ServerError, type ServerErrorCode } from './base/errors/server-error.ts';
+import { silentLogger, type LogFields, type Logger } from './base/logging/logger.ts';
+import { createServerIn } from './testing/index.ts';
+import type { ZklServer } from './zkl-server.ts';
 
 let folder = '';
 const servers: ZklServer[] = [];

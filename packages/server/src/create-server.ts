@@ -1,16 +1,16 @@
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
-import { ServerError } from './base/errors/server-error.js';
-import { requireNode } from './base/process/require-nodejs.js';
-import { createProcessLogger, silentLogger } from './base/logging/logger.js';
-import { ChildServer } from './embedded/child-server.js';
-import { monitorHost } from './embedded/event-loop-monitor.js';
-import { explainToWorker } from './embedded/worker-conflict-hint.js';
-import { LocalServer } from './lifecycle/local-server.js';
-import type { OrHostname, ServerOptionsInput } from './options/define-options.js';
-import { resolveOptions } from './options/resolve-options.js';
-import { ZklServer } from './zkl-server.js';
-import { adaptLogger, type ApplicationLogger } from './base/logging/application-logger.js';
-import { checkSetupArguments } from './base/reject-misplaced-arguments.js';
+import { ServerError } from './base/errors/server-error.ts';
+import { requireNode } from './base/process/require-nodejs.ts';
+import { createProcessLogger, silentLogger } from './base/logging/logger.ts';
+import { ChildServer } from './embedded/child-server.ts';
+import { monitorHost } from './embedded/event-loop-monitor.ts';
+import { explainToWorker } from './embedded/worker-conflict-hint.ts';
+import { LocalServer } from './lifecycle/local-server.ts';
+import type { OrHostname, ServerOptionsInput } from './options/define-options.ts';
+import { resolveOptions } from './options/resolve-options.ts';
+import { ZklServer } from './zkl-server.ts';
+import { adaptLogger, type ApplicationLogger } from './base/logging/application-logger.ts';
+import { checkSetupArguments } from './base/reject-misplaced-arguments.ts';
 
 /** Options of `createServer`. docs/reference/options.md lists them. */
 export interface CreateServerOptions extends ServerOptionsInput {

@@ -6,14 +6,14 @@
  * so even a patch release may change it.
  */
 export { nudgeThreadPool } from '@zkl/log-store/internal';
-export { DEVELOPMENT_VARIABLE } from './base/process/launcher-variables.js';
-export { enableCompileCache } from './base/process/compile-cache.js';
-export { SERVER_NODE_FLAGS } from './base/process/nodejs-flags.js';
+export { DEVELOPMENT_VARIABLE } from './base/process/launcher-variables.ts';
+export { enableCompileCache } from './base/process/compile-cache.ts';
+export { SERVER_NODE_FLAGS } from './base/process/nodejs-flags.ts';
 export {
   dropsDashes,
   isOutsideProject,
   mayBePowerShell,
   rewriteCommandHint,
   rewriteScriptHint,
-} from './base/command-line/rewrite-command-hints.js';
-export { clockProblem, parseZxidOrTime, readZxid, readZxidMoment } from './base/command-line/parse-zxid-or-time.js';
+} from './base/command-line/rewrite-command-hints.ts';
+export { clockProblem, parseZxidOrTime, readZxid, readZxidMoment } from './base/command-line/parse-zxid-or-time.ts';

@@ -6,10 +6,10 @@ import { lockFolder, readStoppedFolder } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_MEMBERS, type Command } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { resolveOptions } from './options/resolve-options.js';
-import { restore as restoreResolved, restoreServer, type RestoreServerOptions } from './restore-server.js';
-import { directoryOfTest, TestLog, uuidOf, writeBackup } from './testing/test-backups.js';
-import { startOldServer, stopOldServers, STOPPED, WITH_DATA } from './testing/test-old-server.js';
+import { resolveOptions } from './options/resolve-options.ts';
+import { restore as restoreResolved, restoreServer, type RestoreServerOptions } from './restore-server.ts';
+import { directoryOfTest, TestLog, uuidOf, writeBackup } from './testing/test-backups.ts';
+import { startOldServer, stopOldServers, STOPPED, WITH_DATA } from './testing/test-old-server.ts';
 
 const OLD_UUID = uuidOf('a');
 const STATE = new TestLog(2).stateAt();

@@ -2,15 +2,15 @@ import { formatZxid } from '@zkl/consensus';
 import { RestoreTarget } from '@zkl/log-store';
 import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { HISTORY_ID_BYTES } from '@zkl/wire';
-import type { CreateServerOptions } from './create-server.js';
-import { hexOf, randomId } from './replica/generate-ids.js';
-import type { OrHostname } from './options/define-options.js';
-import { resolveOptions, type ServerOptions } from './options/resolve-options.js';
-import { zxidToBigint } from './base/zxid-codec.js';
-import { bootstrapRestoredData } from './backup/restore/bootstrap-restored-data.js';
-import { findSource, type FoundSource } from './backup/restore/find-source.js';
-import { OldServers } from './backup/restore/probe-old-servers.js';
-import { parseUntil } from './backup/parse-restore-point.js';
+import type { CreateServerOptions } from './create-server.ts';
+import { hexOf, randomId } from './replica/generate-ids.ts';
+import type { OrHostname } from './options/define-options.ts';
+import { resolveOptions, type ServerOptions } from './options/resolve-options.ts';
+import { zxidToBigint } from './base/zxid-codec.ts';
+import { bootstrapRestoredData } from './backup/restore/bootstrap-restored-data.ts';
+import { findSource, type FoundSource } from './backup/restore/find-source.ts';
+import { OldServers } from './backup/restore/probe-old-servers.ts';
+import { parseUntil } from './backup/parse-restore-point.ts';
 import {
   checkMembership,
   checkRequest,
@@ -20,15 +20,15 @@ import {
   refuseUnknownEpoch,
   restoreError,
   warningsOf,
-} from './backup/restore/restore-checks.js';
-import { knownEpochOf } from './backup/restore/parse-known-epoch.js';
-import { hasClockGrown, restoreEpochOver } from './backup/restore/restore-epoch.js';
-import { RESTORE_EPOCHS } from './replica/identity/find-mismatch.js';
-import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
-import type { Source } from './backup/restore/source-state.js';
-import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.js';
-import { requireNode } from './base/process/require-nodejs.js';
-import { checkSetupArguments } from './base/reject-misplaced-arguments.js';
+} from './backup/restore/restore-checks.ts';
+import { knownEpochOf } from './backup/restore/parse-known-epoch.ts';
+import { hasClockGrown, restoreEpochOver } from './backup/restore/restore-epoch.ts';
+import { RESTORE_EPOCHS } from './replica/identity/find-mismatch.ts';
+import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.ts';
+import type { Source } from './backup/restore/source-state.ts';
+import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.ts';
+import { requireNode } from './base/process/require-nodejs.ts';
+import { checkSetupArguments } from './base/reject-misplaced-arguments.ts';
 
 /** What to restore, and the options that the server will start with. */
 export interface RestoreServerOptions extends CreateServerOptions, RestoreRequest {}

@@ -1,16 +1,16 @@
 import type { Client } from '@zkl/client-sdk';
-import type { ServerStatus } from './api/services/cluster-service.js';
-import type { ApplicationLogger } from './base/logging/application-logger.js';
-import type { Logger } from './base/logging/logger.js';
-import type { ServerError } from './base/errors/server-error.js';
-import { EmbeddedClients, type EmbeddedClientOptions } from './embedded/embedded-clients.js';
-import type { ServerBackend } from './embedded/server-backend.js';
-import { LocalServer } from './lifecycle/local-server.js';
-import type { MemberAddress } from './options/parse-member-addresses.js';
-import type { ServerOptions } from './options/resolve-options.js';
-import type { ResyncOptions } from './replica/resync.js';
-import type { ServerDependencies } from './compose/server-dependencies.js';
-import { checkSetupArguments } from './base/reject-misplaced-arguments.js';
+import type { ServerStatus } from './api/services/cluster-service.ts';
+import type { ApplicationLogger } from './base/logging/application-logger.ts';
+import type { Logger } from './base/logging/logger.ts';
+import type { ServerError } from './base/errors/server-error.ts';
+import { EmbeddedClients, type EmbeddedClientOptions } from './embedded/embedded-clients.ts';
+import type { ServerBackend } from './embedded/server-backend.ts';
+import { LocalServer } from './lifecycle/local-server.ts';
+import type { MemberAddress } from './options/parse-member-addresses.ts';
+import type { ServerOptions } from './options/resolve-options.ts';
+import type { ResyncOptions } from './replica/resync.ts';
+import type { ServerDependencies } from './compose/server-dependencies.ts';
+import { checkSetupArguments } from './base/reject-misplaced-arguments.ts';
 
 /** Options of `ZklServer.stop`. */
 export interface StopOptions {

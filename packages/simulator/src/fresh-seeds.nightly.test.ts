@@ -1,11 +1,11 @@
 import { roundsWithin } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
-import { CORE_LEVEL } from './core/simulation-level.js';
-import { NODE_LEVEL } from './node/simulation-level.js';
-import { describeAgain } from './shared/report.js';
-import { runMany, type RunManyOptions } from './shared/run-many.js';
-import { WORLD_LEVEL } from './world/simulation-level.js';
+import { CORE_LEVEL } from './core/simulation-level.ts';
+import { NODE_LEVEL } from './node/simulation-level.ts';
+import { describeAgain } from './shared/report.ts';
+import { runMany, type RunManyOptions } from './shared/run-many.ts';
+import { WORLD_LEVEL } from './world/simulation-level.ts';
 
 type Range = Pick<RunManyOptions<never>, 'from' | 'seeds' | 'liveness'>;
 

@@ -1,7 +1,7 @@
 /** The entry point for recording and checking histories without the simulator. */
-export { checkHistory, type CheckOptions, type HistoryReport } from './history/check-history.js';
-export { describeRecord } from './history/describe-record.js';
-export { parseHistory } from './history/json-lines.js';
+export { checkHistory, type CheckOptions, type HistoryReport } from './history/check-history.ts';
+export { describeRecord } from './history/describe-record.ts';
+export { parseHistory } from './history/json-lines.ts';
 export {
   formatZxidNumber,
   isCall,
@@ -19,5 +19,5 @@ export {
   type Value,
   type WatchedChange,
   type WriteCall,
-} from './history/record.js';
-export { UNKNOWN_WRITES_MAX } from './history/replay-on-model.js';
+} from './history/record.ts';
+export { UNKNOWN_WRITES_MAX } from './history/replay-on-model.ts';

@@ -1,5 +1,5 @@
-export { runMany, runSeed, type RunManyOptions, type Totals } from './core/simulation-level.js';
-export type { RunOptions, RunResult } from './core/run-seed.js';
+export { runMany, runSeed, type RunManyOptions, type Totals } from './core/simulation-level.ts';
+export type { RunOptions, RunResult } from './core/run-seed.ts';
 export {
   runManyNodes,
   runNodeSeed,
@@ -7,7 +7,7 @@ export {
   type NodeTotals,
   type RunManyNodesOptions,
   type RunNodeOptions,
-} from './node/simulation-level.js';
+} from './node/simulation-level.ts';
 export {
   runManyWorlds,
   runWorldSeed,
@@ -15,11 +15,11 @@ export {
   type RunWorldOptions,
   type WorldRunResult,
   type WorldTotals,
-} from './world/simulation-level.js';
-export { checkHistory, type CheckOptions, type HistoryReport } from './history/check-history.js';
-export { describeRecord } from './history/describe-record.js';
-export type { HistoryFault, HistoryProperty } from './history/violations.js';
-export { formatHistory, parseHistory, parseRecord } from './history/json-lines.js';
+} from './world/simulation-level.ts';
+export { checkHistory, type CheckOptions, type HistoryReport } from './history/check-history.ts';
+export { describeRecord } from './history/describe-record.ts';
+export type { HistoryFault, HistoryProperty } from './history/violations.ts';
+export { formatHistory, parseHistory, parseRecord } from './history/json-lines.ts';
 export {
   formatZxidNumber,
   isAnswered,
@@ -54,11 +54,11 @@ export {
   type WatchedChange,
   type WatchRecord,
   type WriteCall,
-} from './history/record.js';
-export { drawSettings, type DrawOptions, type Settings } from './core/settings.js';
-export { PLANTED_BUGS } from './core/planted-bugs.js';
-export type { PlantedBug } from './shared/planted-bug.js';
-export { PLANTED_NODE_BUGS } from './node/planted-bugs.js';
+} from './history/record.ts';
+export { drawSettings, type DrawOptions, type Settings } from './core/settings.ts';
+export { PLANTED_BUGS } from './core/planted-bugs.ts';
+export type { PlantedBug } from './shared/planted-bug.ts';
+export { PLANTED_NODE_BUGS } from './node/planted-bugs.ts';
 export { Random } from '@zkl/testing/virtual-time';
-export { drawWorldBounds, type WorldBounds } from './world/random-buffer-limits.js';
-export { Violation } from './shared/violation.js';
+export { drawWorldBounds, type WorldBounds } from './world/random-buffer-limits.ts';
+export { Violation } from './shared/violation.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { KNOWN_MISTAKES } from './known-zookeeper-bugs.js';
-import { PLANTED_NODE_BUGS } from './node/planted-bugs.js';
-import { PLANTED_BUGS } from './core/planted-bugs.js';
+import { KNOWN_MISTAKES } from './known-zookeeper-bugs.ts';
+import { PLANTED_NODE_BUGS } from './node/planted-bugs.ts';
+import { PLANTED_BUGS } from './core/planted-bugs.ts';
 
 const stories = new URL('../../consensus/testdata/', import.meta.url);
 const planted = new Set([...PLANTED_BUGS, ...PLANTED_NODE_BUGS].flatMap(({ switches }) => switches));

@@ -1,10 +1,10 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { CORE_LEVEL } from './core/simulation-level.js';
-import { NODE_LEVEL } from './node/simulation-level.js';
-import { describeAgain } from './shared/report.js';
-import { runSeed } from './shared/run-seed.js';
-import { WORLD_LEVEL } from './world/simulation-level.js';
+import { CORE_LEVEL } from './core/simulation-level.ts';
+import { NODE_LEVEL } from './node/simulation-level.ts';
+import { describeAgain } from './shared/report.ts';
+import { runSeed } from './shared/run-seed.ts';
+import { WORLD_LEVEL } from './world/simulation-level.ts';
 
 const SHORT_WORLD = { servers: 3, clients: 2, safetyMs: 1_000, finalScenario: 'longWrite' } as const;
 

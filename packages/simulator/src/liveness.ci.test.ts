@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { CORE_LEVEL } from './core/simulation-level.js';
-import { WORLD_LEVEL } from './world/simulation-level.js';
-import type { LevelName } from './shared/simulation-level.js';
-import { describeAgain } from './shared/report.js';
-import { runMany, type Totals } from './shared/run-many.js';
-import { runSeed } from './shared/run-seed.js';
-import { PERMANENT_FAULTS, SCENES } from './shared/liveness/settings.js';
+import { CORE_LEVEL } from './core/simulation-level.ts';
+import { WORLD_LEVEL } from './world/simulation-level.ts';
+import type { LevelName } from './shared/simulation-level.ts';
+import { describeAgain } from './shared/report.ts';
+import { runMany, type Totals } from './shared/run-many.ts';
+import { runSeed } from './shared/run-seed.ts';
+import { PERMANENT_FAULTS, SCENES } from './shared/liveness/settings.ts';
 
 const MODE = { liveness: true };
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { WORLD_LEVEL } from './world/simulation-level.js';
-import { describeAgain } from './shared/report.js';
-import { runMany } from './shared/run-many.js';
+import { WORLD_LEVEL } from './world/simulation-level.ts';
+import { describeAgain } from './shared/report.ts';
+import { runMany } from './shared/run-many.ts';
 
 const MODE = { liveness: true };
 

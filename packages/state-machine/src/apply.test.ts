@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '@zkl/wire';
-import { StateMachineFault } from './assert.js';
-import { blockOf, Feeder } from './testing/block-feeder.js';
-import { ZnodeStateMachine } from './znode-state-machine.js';
+import { StateMachineFault } from './assert.ts';
+import { blockOf, Feeder } from './testing/block-feeder.ts';
+import { ZnodeStateMachine } from './znode-state-machine.ts';
 
 const create = encodeCommand({ kind: 'create', path: '/a', data: null, mode: 'persistent' });
 

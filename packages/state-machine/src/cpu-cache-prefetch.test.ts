@@ -1,8 +1,8 @@
 import { encodeCommand, nameHash } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { ColumnStore } from './store/column-store.js';
-import { Prefetcher, LOOKAHEAD_WRITES } from './cpu-cache-prefetch.js';
-import { blockOf, bytesOf } from './testing/block-feeder.js';
+import { ColumnStore } from './store/column-store.ts';
+import { Prefetcher, LOOKAHEAD_WRITES } from './cpu-cache-prefetch.ts';
+import { blockOf, bytesOf } from './testing/block-feeder.ts';
 
 const SEED = 7;
 const NAME = bytesOf('abcd');

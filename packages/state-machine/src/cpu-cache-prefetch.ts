@@ -1,8 +1,8 @@
 import { CommandReader, KIND_DELETE, KIND_PUT, KIND_SET, PathScanner, type Name } from '@zkl/wire';
 import { KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
-import type { ColumnStore } from './store/column-store.js';
-import { endOfWrite } from './committed-block.js';
-import { NO_SLOT } from './store/slot-hash-index.js';
+import type { ColumnStore } from './store/column-store.ts';
+import { endOfWrite } from './committed-block.ts';
+import { NO_SLOT } from './store/slot-hash-index.ts';
 
 /**
  * The number of writes to prefetch at a time: more than the cache misses that a CPU can overlap,

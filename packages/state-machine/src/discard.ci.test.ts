@@ -3,13 +3,13 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { ChangeHistory } from './history/change-history.js';
-import { COUNT_STEP_NODES } from './reads/count-in-steps.js';
-import { finishRead } from './reads/incremental-read-changes.js';
-import { ColumnStore } from './store/column-store.js';
-import { Feeder } from './testing/block-feeder.js';
-import { create } from './testing/shorthands.js';
-import { ZnodeStateMachine } from './znode-state-machine.js';
+import { ChangeHistory } from './history/change-history.ts';
+import { COUNT_STEP_NODES } from './reads/count-in-steps.ts';
+import { finishRead } from './reads/incremental-read-changes.ts';
+import { ColumnStore } from './store/column-store.ts';
+import { Feeder } from './testing/block-feeder.ts';
+import { create } from './testing/shorthands.ts';
+import { ZnodeStateMachine } from './znode-state-machine.ts';
 
 const DISCARDED = 'the znodes were discarded';
 

@@ -1,18 +1,18 @@
-export { StateMachineFault } from './assert.js';
-export { ChangeHistory, type ChangeHistoryOptions } from './history/change-history.js';
-export { ChangeView } from './history/change-view.js';
-export { pastVersions, type PastVersion } from './history/past-versions.js';
-export { aclBytes } from './store/acl-table.js';
-export { hexOf, type DigestLanes } from './store/hash.js';
+export { StateMachineFault } from './assert.ts';
+export { ChangeHistory, type ChangeHistoryOptions } from './history/change-history.ts';
+export { ChangeView } from './history/change-view.ts';
+export { pastVersions, type PastVersion } from './history/past-versions.ts';
+export { aclBytes } from './store/acl-table.ts';
+export { hexOf, type DigestLanes } from './store/hash.ts';
 export {
   DEFAULT_LIMITS,
   PAGE_BYTES_DEFAULT,
   PAGE_CHILDREN_MAX,
   REGISTER_PARENT_PATH,
   REGISTER_PATH,
-} from './limits.js';
-export { ChangeTail, finishRead, type ReadSteps } from './reads/incremental-read-changes.js';
-export { OrderingBarriers } from './ordering-barriers.js';
+} from './limits.ts';
+export { ChangeTail, finishRead, type ReadSteps } from './reads/incremental-read-changes.ts';
+export { OrderingBarriers } from './ordering-barriers.ts';
 export type {
   ExpiredNodeAnswer,
   NamedReap,
@@ -21,11 +21,11 @@ export type {
   RegisterAnswer,
   SessionAnswer,
   SoftQuotaExcess,
-} from './read-result-types.js';
-export type { ClusterRules, RecalledRules } from './writes/cluster-rules.js';
-export { OtherLimitsError, SnapshotDamagedError } from './snapshot/snapshot-format.js';
-export { TreeBuilder, type ImportedLifetime, type ImportedStat } from './tree-builder.js';
-export { ZnodeStateMachine } from './znode-state-machine.js';
+} from './read-result-types.ts';
+export type { ClusterRules, RecalledRules } from './writes/cluster-rules.ts';
+export { OtherLimitsError, SnapshotDamagedError } from './snapshot/snapshot-format.ts';
+export { TreeBuilder, type ImportedLifetime, type ImportedStat } from './tree-builder.ts';
+export { ZnodeStateMachine } from './znode-state-machine.ts';
 export {
   CLIENT_ID_CHARS_MAX,
   decodeCommand,
@@ -47,7 +47,7 @@ export {
   type WriteId,
   type Zxid,
 } from '@zkl/wire';
-export { LockIndex } from './lock-index.js';
-export type { LockEntry } from './locks/lock-queue.js';
-export { PERMIT_WAITER_KIND } from './locks/lock-kinds.js';
-export { isElection, matchesFilter } from './locks/lock-names.js';
+export { LockIndex } from './lock-index.ts';
+export type { LockEntry } from './locks/lock-queue.ts';
+export { PERMIT_WAITER_KIND } from './locks/lock-kinds.ts';
+export { isElection, matchesFilter } from './locks/lock-names.ts';

@@ -1,8 +1,8 @@
 import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { describe, expect, it } from 'vitest';
-import { ChangeHistory } from './history/change-history.js';
-import { Feeder } from './testing/block-feeder.js';
-import { LockIndex, type LockQuery } from './lock-index.js';
+import { ChangeHistory } from './history/change-history.ts';
+import { Feeder } from './testing/block-feeder.ts';
+import { LockIndex, type LockQuery } from './lock-index.ts';
 
 const CURATOR = '_c_0b5f6a3e-1c2d-4e5f-8a9b-0c1d2e3f4a5b-';
 const KAZOO = '0123456789abcdef0123456789abcdef';

@@ -1,11 +1,11 @@
 import { compareZxids, type Stat } from '@zkl/wire';
 import { nextEntryNumber } from '@zkl/wire/internal';
-import type { ChangeHistory } from './history/change-history.js';
-import { ChangeView } from './history/change-view.js';
-import type { ZnodeStateMachine } from './znode-state-machine.js';
-import { conflictsAmong, UNKNOWN_KIND } from './locks/lock-kinds.js';
-import { classify, isJobQueue, matchesFilter, noteOf, semaphoreOf, type SemaphorePaths } from './locks/lock-names.js';
-import { LockQueue, type LockEntry } from './locks/lock-queue.js';
+import type { ChangeHistory } from './history/change-history.ts';
+import { ChangeView } from './history/change-view.ts';
+import type { ZnodeStateMachine } from './znode-state-machine.ts';
+import { conflictsAmong, UNKNOWN_KIND } from './locks/lock-kinds.ts';
+import { classify, isJobQueue, matchesFilter, noteOf, semaphoreOf, type SemaphorePaths } from './locks/lock-names.ts';
+import { LockQueue, type LockEntry } from './locks/lock-queue.ts';
 
 /** Which locks {@link LockIndex.list} returns. */
 export interface LockQuery {

@@ -17,15 +17,15 @@ import {
   type WriteId,
 } from '@zkl/wire';
 import { COMMAND_KINDS, LEVEL_OF_KEPT_QUOTAS } from '@zkl/wire/internal';
-import { endOfWrite, type CommittedBlock } from './committed-block.js';
-import { ChangeHistory } from './history/change-history.js';
-import { ChangeView } from './history/change-view.js';
-import { DEFAULT_LIMITS, type StateLimits } from './limits.js';
-import { blockOf, encodeWrite, bytesOf, clockAt, Feeder, type Write } from './testing/block-feeder.js';
-import { dump, stream } from './testing/dump.js';
-import { makeRandom } from './testing/random.js';
-import { keyOf, Model, type ModelChange } from './testing/model.js';
-import { ZnodeStateMachine } from './znode-state-machine.js';
+import { endOfWrite, type CommittedBlock } from './committed-block.ts';
+import { ChangeHistory } from './history/change-history.ts';
+import { ChangeView } from './history/change-view.ts';
+import { DEFAULT_LIMITS, type StateLimits } from './limits.ts';
+import { blockOf, encodeWrite, bytesOf, clockAt, Feeder, type Write } from './testing/block-feeder.ts';
+import { dump, stream } from './testing/dump.ts';
+import { makeRandom } from './testing/random.ts';
+import { keyOf, Model, type ModelChange } from './testing/model.ts';
+import { ZnodeStateMachine } from './znode-state-machine.ts';
 
 /** Small enough that a few znodes fill several slabs, and cause compaction. */
 const TINY_SLAB_BYTES = 128;

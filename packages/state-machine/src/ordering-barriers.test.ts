@@ -1,10 +1,10 @@
 import { asCaller, encodeCommand, LEVEL_OF_CALLERS } from '@zkl/wire';
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { ChangeHistory } from './history/change-history.js';
-import { OrderingBarriers } from './ordering-barriers.js';
-import { blockOf, Feeder } from './testing/block-feeder.js';
-import { ZnodeStateMachine } from './znode-state-machine.js';
+import { ChangeHistory } from './history/change-history.ts';
+import { OrderingBarriers } from './ordering-barriers.ts';
+import { blockOf, Feeder } from './testing/block-feeder.ts';
+import { ZnodeStateMachine } from './znode-state-machine.ts';
 
 /** An ordered write that creates one znode. */
 function write(clientId: string, requestId: number): Uint8Array {

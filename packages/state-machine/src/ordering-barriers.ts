@@ -1,6 +1,6 @@
 import { CommandReader, readUtf8, type Result } from '@zkl/wire';
-import { endOfWrite, type CommittedBlock } from './committed-block.js';
-import type { ZnodeStateMachine } from './znode-state-machine.js';
+import { endOfWrite, type CommittedBlock } from './committed-block.ts';
+import type { ZnodeStateMachine } from './znode-state-machine.ts';
 
 /**
  * A ZooKeeper client that pipelines a write, a read and another write expects the read to see the

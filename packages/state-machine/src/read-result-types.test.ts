@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { PAGE_CHILDREN_MAX } from './limits.js';
-import { Rows } from './store/rows.js';
-import { Feeder } from './testing/block-feeder.js';
-import { namesOf } from './testing/dump.js';
+import { PAGE_CHILDREN_MAX } from './limits.ts';
+import { Rows } from './store/rows.ts';
+import { Feeder } from './testing/block-feeder.ts';
+import { namesOf } from './testing/dump.ts';
 
 function family(count: number, data = ''): Feeder {
   const feeder = new Feeder();

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { encodeResult } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import type { CommittedBlock } from './committed-block.js';
-import { stream } from './testing/dump.js';
-import { ZnodeStateMachine } from './znode-state-machine.js';
+import type { CommittedBlock } from './committed-block.ts';
+import { stream } from './testing/dump.ts';
+import { ZnodeStateMachine } from './znode-state-machine.ts';
 
 const releases = new URL('../testdata/releases/', import.meta.url);
 

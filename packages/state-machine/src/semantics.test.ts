@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Stat } from '@zkl/wire';
-import { DEFAULT_LIMITS } from './limits.js';
-import { Feeder } from './testing/block-feeder.js';
-import { namesOf } from './testing/dump.js';
+import { DEFAULT_LIMITS } from './limits.ts';
+import { Feeder } from './testing/block-feeder.ts';
+import { namesOf } from './testing/dump.ts';
 
 function statOf(feeder: Feeder, path: string): Stat {
   const answer = feeder.machine.get(path);

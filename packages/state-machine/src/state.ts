@@ -1,10 +1,10 @@
-import type { ColumnStore } from './store/column-store.js';
-import { ExactlyOnce } from './exactly-once/exactly-once.js';
-import { type DigestLanes, WordHasher } from './store/hash.js';
-import type { StateLimits } from './limits.js';
-import { highWord, lowWord } from './store/node-fields.js';
-import { Register } from './writes/guess-register.js';
-import { Rules } from './writes/cluster-rules.js';
+import type { ColumnStore } from './store/column-store.ts';
+import { ExactlyOnce } from './exactly-once/exactly-once.ts';
+import { type DigestLanes, WordHasher } from './store/hash.ts';
+import type { StateLimits } from './limits.ts';
+import { highWord, lowWord } from './store/node-fields.ts';
+import { Register } from './writes/guess-register.ts';
+import { Rules } from './writes/cluster-rules.ts';
 
 /** Distinguishes the hash of the counters from the hashes of other parts of the state. */
 const COUNTERS_TAG = 101;

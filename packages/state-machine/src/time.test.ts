@@ -1,9 +1,9 @@
 import { encodeCommand, type Command } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { blockOf, Feeder } from './testing/block-feeder.js';
-import { stream } from './testing/dump.js';
-import { create, set, statOf } from './testing/shorthands.js';
-import { ZnodeStateMachine } from './znode-state-machine.js';
+import { blockOf, Feeder } from './testing/block-feeder.ts';
+import { stream } from './testing/dump.ts';
+import { create, set, statOf } from './testing/shorthands.ts';
+import { ZnodeStateMachine } from './znode-state-machine.ts';
 
 const AHEAD_MS = 9_000_000;
 

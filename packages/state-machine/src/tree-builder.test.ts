@@ -1,9 +1,9 @@
 import { LEVEL_OF_ZOOKEEPER, type Acl } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { bytesOf, Feeder } from './testing/block-feeder.js';
-import { dump, stream } from './testing/dump.js';
-import { statOf } from './testing/shorthands.js';
-import { ZnodeStateMachine } from './znode-state-machine.js';
+import { bytesOf, Feeder } from './testing/block-feeder.ts';
+import { dump, stream } from './testing/dump.ts';
+import { statOf } from './testing/shorthands.ts';
+import { ZnodeStateMachine } from './znode-state-machine.ts';
 
 const ACL: Acl = [{ permissions: 1, scheme: 'digest', id: 'reader:hash' }];
 

@@ -9,14 +9,14 @@ import {
   type SessionId,
   type Zxid,
 } from '@zkl/wire';
-import { assert } from './assert.js';
-import type { State } from './state.js';
-import type { ColumnStore } from './store/column-store.js';
-import { ORIGIN_EXPLICIT } from './store/znode-lifetimes.js';
-import * as f from './store/node-fields.js';
-import { copyBytes } from './store/node-table.js';
-import { secretWord } from './store/session-table.js';
-import { NO_SLOT } from './store/slot-hash-index.js';
+import { assert } from './assert.ts';
+import type { State } from './state.ts';
+import type { ColumnStore } from './store/column-store.ts';
+import { ORIGIN_EXPLICIT } from './store/znode-lifetimes.ts';
+import * as f from './store/node-fields.ts';
+import { copyBytes } from './store/node-table.ts';
+import { secretWord } from './store/session-table.ts';
+import { NO_SLOT } from './store/slot-hash-index.ts';
 
 const SLASH = 0x2f;
 const NO_BYTES: Uint8Array = new Uint8Array(0);

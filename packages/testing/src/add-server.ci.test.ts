@@ -1,6 +1,6 @@
 import { onlyOne, type Client } from '@zkl/client-sdk';
 import { expect, test, vi } from 'vitest';
-import { startTestCluster } from './index.js';
+import { startTestCluster } from './index.ts';
 
 /** How many addresses a client has. Any public call would make it send a request. */
 function addressCountOf(client: Client): number {

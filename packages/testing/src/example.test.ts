@@ -7,7 +7,7 @@ import type { Client, Session } from '@zkl/client-sdk';
 import { Counter } from '@zkl/client-sdk/recipes/counter';
 import { LeaderElection, type Holding } from '@zkl/client-sdk/recipes/leader-election';
 import { expect, test } from 'vitest';
-import { startTestCluster, type TestCluster } from './index.js';
+import { startTestCluster, type TestCluster } from './index.ts';
 
 /** The service: whoever leads may work. */
 class Worker {

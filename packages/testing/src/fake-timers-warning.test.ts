@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { startTestCluster } from './index.js';
+import { startTestCluster } from './index.ts';
 
 afterEach(() => {
   vi.useRealTimers();

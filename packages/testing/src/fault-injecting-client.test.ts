@@ -1,7 +1,7 @@
 import { withLock, type Client, type Held, type Session } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { startTestCluster } from './index.js';
-import { onSession } from './fault-injecting-client.js';
+import { startTestCluster } from './index.ts';
+import { onSession } from './fault-injecting-client.ts';
 
 const timeoutMs = 120_000;
 

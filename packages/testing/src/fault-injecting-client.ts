@@ -1,5 +1,5 @@
 import { createClient, type Client, type NodeClientOptions, type Session } from '@zkl/client-sdk';
-import type { MemoryNetwork, Party } from './memory-network.js';
+import type { MemoryNetwork, Party } from './memory-network.ts';
 import { drainOf } from '@zkl/client-sdk/internal';
 
 /** Reports each session that the client opens, including those that recipes keep to themselves. */

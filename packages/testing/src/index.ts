@@ -1,3 +1,3 @@
-export { TestClusterError, type TestClusterErrorCode } from './errors.js';
-export { startTestCluster, TestCluster, type TestClusterOptions } from './test-cluster.js';
-export { TestServer, type TestServerState } from './test-server.js';
+export { TestClusterError, type TestClusterErrorCode } from './errors.ts';
+export { startTestCluster, TestCluster, type TestClusterOptions } from './test-cluster.ts';
+export { TestServer, type TestServerState } from './test-server.ts';

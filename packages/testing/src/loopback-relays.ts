@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { CLIENTS, type MemoryNetwork } from './memory-network.js';
+import { CLIENTS, type MemoryNetwork } from './memory-network.ts';
 
 /**
  * TCP ports on loopback that lead into the in-memory network, for clients that cannot be given a

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:http2';
 import { afterEach, describe, expect, it } from 'vitest';
-import { CLIENTS, MemoryNetwork } from './memory-network.js';
-import type { MemorySocket } from './memory-socket.js';
+import { CLIENTS, MemoryNetwork } from './memory-network.ts';
+import type { MemorySocket } from './memory-socket.ts';
 
 let network = new MemoryNetwork();
 afterEach(() => {

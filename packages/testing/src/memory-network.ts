@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
-import { NetworkGate } from './network-gate.js';
-import { MemorySocket } from './memory-socket.js';
+import { NetworkGate } from './network-gate.ts';
+import { MemorySocket } from './memory-socket.ts';
 
 /** The owner of one end of a connection: a server id, or 0 or less for a client. */
 export type Party = number;

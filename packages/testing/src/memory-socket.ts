@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { Duplex } from 'node:stream';
-import type { NetworkGate } from './network-gate.js';
+import type { NetworkGate } from './network-gate.ts';
 
 /** The local and remote addresses of a socket. */
 export interface SocketEnds {

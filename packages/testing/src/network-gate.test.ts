@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { NetworkGate } from './network-gate.js';
+import { NetworkGate } from './network-gate.ts';
 
 it.each([Number.POSITIVE_INFINITY, 2 ** 31])('lets nothing pass that is delayed by %s ms', async (delayMs) => {
   const slow = new NetworkGate();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { startTestCluster } from './index.js';
-import { load, whenEqual } from './testing/test-load.js';
+import { startTestCluster } from './index.ts';
+import { load, whenEqual } from './testing/test-load.ts';
 
 describe('a server of a cluster that begins anew', () => {
   it.each([

@@ -1,5 +1,5 @@
 import { setupProblem } from '@zkl/client-sdk/internal';
-import { TestClusterError } from './errors.js';
+import { TestClusterError } from './errors.ts';
 
 /** Rejects an argument that would be dropped: see {@link setupProblem}. */
 export function checkSetupArguments(usage: string, options: unknown, extra: unknown): void {

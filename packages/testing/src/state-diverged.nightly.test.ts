@@ -3,9 +3,9 @@ import type { Block, ServerId, StateMachine } from '@zkl/consensus';
 import type { LogFields, Logger } from '@zkl/server';
 import type { ServerDependencies } from '@zkl/server/testing';
 import { describe, expect, it } from 'vitest';
-import { startTestCluster, type TestCluster } from './index.js';
-import { load, whenEqual } from './testing/test-load.js';
-import { waitUntil } from './wait-until.js';
+import { startTestCluster, type TestCluster } from './index.ts';
+import { load, whenEqual } from './testing/test-load.ts';
+import { waitUntil } from './wait-until.ts';
 
 type State =
   NonNullable<ServerDependencies['aroundState']> extends (machine: infer M, ...rest: never) => unknown ? M : never;

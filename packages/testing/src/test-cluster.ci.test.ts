@@ -1,7 +1,7 @@
 // @module-tag stepped-clock
 import { isZklError } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { startTestCluster } from './index.js';
+import { startTestCluster } from './index.ts';
 
 const text = (data: Uint8Array | null): string => new TextDecoder().decode(data ?? undefined);
 

@@ -8,15 +8,15 @@
 import type { Client, NodeClientOptions, TlsOptions } from '@zkl/client-sdk';
 import type { ServerId } from '@zkl/consensus';
 import type { CreateServerOptions } from '@zkl/server';
-import { TestClusterError } from './errors.js';
-import { warnOfFakeTimers } from './fake-timers-warning.js';
-import { LoopbackRelays } from './loopback-relays.js';
-import { CLIENTS, MemoryNetwork } from './memory-network.js';
-import { makeTestCertificates, type TestCertificates } from './test-certificates.js';
-import { TestClient } from './fault-injecting-client.js';
-import { TestServer } from './test-server.js';
-import { waitUntil } from './wait-until.js';
-import { checkSetupArguments } from './setup-arguments.js';
+import { TestClusterError } from './errors.ts';
+import { warnOfFakeTimers } from './fake-timers-warning.ts';
+import { LoopbackRelays } from './loopback-relays.ts';
+import { CLIENTS, MemoryNetwork } from './memory-network.ts';
+import { makeTestCertificates, type TestCertificates } from './test-certificates.ts';
+import { TestClient } from './fault-injecting-client.ts';
+import { TestServer } from './test-server.ts';
+import { waitUntil } from './wait-until.ts';
+import { checkSetupArguments } from './setup-arguments.ts';
 
 /** Options of {@link startTestCluster}. */
 export interface TestClusterOptions {

@@ -3,11 +3,11 @@ import { ConsensusFault, type ServerId } from '@zkl/consensus';
 import { FileLogStore, MemoryDisk } from '@zkl/log-store';
 import type { CreateServerOptions, ServerStatus, ZklServer } from '@zkl/server';
 import { createServerIn, type OtherListener, type ServerDependencies } from '@zkl/server/testing';
-import { TestClusterError } from './errors.js';
-import { TIMER_MS_MAX } from './network-gate.js';
-import type { MemoryNetwork } from './memory-network.js';
-import type { MemorySocket } from './memory-socket.js';
-import { TestClock } from './test-clock.js';
+import { TestClusterError } from './errors.ts';
+import { TIMER_MS_MAX } from './network-gate.ts';
+import type { MemoryNetwork } from './memory-network.ts';
+import type { MemorySocket } from './memory-socket.ts';
+import { TestClock } from './test-clock.ts';
 
 /**
  * The state of a test server.

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { startTestCluster } from './index.js';
+import { startTestCluster } from './index.ts';
 
 it('speaks TLS in memory, through the death of a leader, and leaves no files', async () => {
   const server = { tls: { clientCertificates: 'required' } } as const;

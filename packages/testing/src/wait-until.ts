@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { TestClusterError } from './errors.js';
+import { TestClusterError } from './errors.ts';
 
 /**
  * Polls `condition` until it returns a value other than undefined. Rejects with `DEADLINE_EXCEEDED`

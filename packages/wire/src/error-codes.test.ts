@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ERROR_CODES, ERROR_CODE_NAMES } from './error-codes.js';
+import { ERROR_CODES, ERROR_CODE_NAMES } from './error-codes.ts';
 
 const numbers = {
   NO_NODE: -101,

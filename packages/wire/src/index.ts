@@ -1,5 +1,5 @@
-export { ByteReader, ByteWriter } from './encoding/byte-writer.js';
-export { encodeBytesField, onlyBytesField } from './encoding/protobuf-bytes-field.js';
+export { ByteReader, ByteWriter } from './encoding/byte-writer.ts';
+export { encodeBytesField, onlyBytesField } from './encoding/protobuf-bytes-field.ts';
 export {
   CALL_GREETING,
   CALL_MAGIC,
@@ -27,10 +27,10 @@ export {
   type CallEnd,
   type CallRefusal,
   type CallStart,
-} from './frames/call-frames.js';
-export { FrameCutter } from './frames/frame-cutter.js';
-export { encodeCommand, isValidWriteId, type CommandTags } from './commands/command-codec.js';
-export { decodeCommand, type DecodedCommand } from './commands/command-decoder.js';
+} from './frames/call-frames.ts';
+export { FrameCutter } from './frames/frame-cutter.ts';
+export { encodeCommand, isValidWriteId, type CommandTags } from './commands/command-codec.ts';
+export { decodeCommand, type DecodedCommand } from './commands/command-decoder.ts';
 export {
   createsParents,
   HAS_SESSION,
@@ -67,8 +67,8 @@ export {
   MODE_EPHEMERAL,
   MODE_PERSISTENT,
   MODE_TTL,
-} from './commands/command-layout.js';
-export { CommandReader } from './commands/command-reader.js';
+} from './commands/command-layout.ts';
+export { CommandReader } from './commands/command-reader.ts';
 export {
   CREATE_MODES,
   isSequential,
@@ -94,7 +94,7 @@ export {
   type TransactionOperation,
   type WriteGuard,
   type WriteId,
-} from './commands/commands.js';
+} from './commands/commands.ts';
 export {
   OPERATOR_EQUAL,
   OPERATOR_LESS,
@@ -104,9 +104,9 @@ export {
   TARGET_EXISTS,
   TARGET_MZXID,
   TARGET_VERSION,
-} from './commands/compare-layout.js';
-export { CompareReader } from './commands/compare-reader.js';
-export { Cursor } from './encoding/cursor.js';
+} from './commands/compare-layout.ts';
+export { CompareReader } from './commands/compare-reader.ts';
+export { Cursor } from './encoding/cursor.ts';
 export {
   ERROR_CODES,
   ERROR_CODES_EDITION,
@@ -114,7 +114,7 @@ export {
   type ErrorCode,
   type ErrorCodeEntry,
   type ErrorOutcome,
-} from './error-codes.js';
+} from './error-codes.ts';
 export {
   ACL_BYTES_MAX,
   ACL_ENTRIES_MAX,
@@ -136,9 +136,9 @@ export {
   TIMER_MS_MAX,
   TTL_MS_MAX,
   VALUE_BYTES_LIMIT_MAX,
-} from './limits.js';
-export { isValidAclEntry, normalizeAcl } from './acl/acl-validation.js';
-export { decodeAcl, encodeAcl, readAuthIds } from './acl/acl-codec.js';
+} from './limits.ts';
+export { isValidAclEntry, normalizeAcl } from './acl/acl-validation.ts';
+export { decodeAcl, encodeAcl, readAuthIds } from './acl/acl-codec.ts';
 export {
   aclPermissions,
   isOpenAcl,
@@ -153,8 +153,8 @@ export {
   type Acl,
   type AclEntry,
   type AuthId,
-} from './acl/acl.js';
-export { asCaller, tagOf } from './commands/caller-prefix.js';
+} from './acl/acl.ts';
+export { asCaller, tagOf } from './commands/caller-prefix.ts';
 export {
   LEVEL_MAX,
   LEVEL_OF_CALLERS,
@@ -167,8 +167,8 @@ export {
   LEVEL_OF_SEQUENCES,
   LEVEL_OF_RESERVES,
   levelOfKind,
-} from './commands/feature-levels.js';
-export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operations/operation-codec.js';
+} from './commands/feature-levels.ts';
+export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operations/operation-codec.ts';
 export {
   CLASS_AWAIT_TURN,
   CLASS_CANCEL_WATCH,
@@ -194,8 +194,8 @@ export {
   WITH_SNAPSHOT,
   REPORT_GAPS_INTERVAL_MS,
   WITH_STAT,
-} from './operations/operation-layout.js';
-export { OperationReader } from './operations/operation-reader.js';
+} from './operations/operation-layout.ts';
+export { OperationReader } from './operations/operation-reader.ts';
 export type {
   ChangeType,
   ChildAnswer,
@@ -206,23 +206,23 @@ export type {
   StreamOperation,
   WatchOptions,
   WatchScope,
-} from './operations/operations.js';
-export { nameHash, nameHashStep, PathScanner, type Name } from './paths/path-scanner.js';
-export { findPathProblem } from './paths/path-problem.js';
-export { isValidPath } from './paths/paths.js';
-export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './options/pem.js';
-export { LOCK_ENTRY_PREFIX } from './replies/replies.js';
-export type { ChildrenReply, RefusedReply, Reply, SingleReply, TurnReply } from './replies/replies.js';
+} from './operations/operations.ts';
+export { nameHash, nameHashStep, PathScanner, type Name } from './paths/path-scanner.ts';
+export { findPathProblem } from './paths/path-problem.ts';
+export { isValidPath } from './paths/paths.ts';
+export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './options/pem.ts';
+export { LOCK_ENTRY_PREFIX } from './replies/replies.ts';
+export type { ChildrenReply, RefusedReply, Reply, SingleReply, TurnReply } from './replies/replies.ts';
 export {
   appendEncodedResult,
   appendReply,
   decodeReplies,
   encodeAnswer,
   encodeMultiReply,
-} from './replies/reply-codec.js';
-export { decodeResult, encodeResult, writeResult } from './replies/result-codec.js';
-export { ResultEncoder } from './replies/result-encoder.js';
-export { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './replies/pack-set-result.js';
+} from './replies/reply-codec.ts';
+export { decodeResult, encodeResult, writeResult } from './replies/result-codec.ts';
+export { ResultEncoder } from './replies/result-encoder.ts';
+export { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './replies/pack-set-result.ts';
 export type {
   CreatedResult,
   DeletedResult,
@@ -233,7 +233,7 @@ export type {
   Result,
   SetResult,
   TransactionResult,
-} from './replies/results.js';
+} from './replies/results.ts';
 export {
   KIND_NAME_HISTORY,
   KIND_PLAN_LEVEL,
@@ -244,7 +244,7 @@ export {
   LEVEL_PLANS,
   type LevelPlan,
   type RuleCommand,
-} from './commands/cluster-commands.js';
-export { compareZxids, ZXID_ZERO, type SessionId, type Stat, type Zxid } from './stat.js';
-export { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './encoding/utf8.js';
-export * from './options/open-telemetry-types.js';
+} from './commands/cluster-commands.ts';
+export { compareZxids, ZXID_ZERO, type SessionId, type Stat, type Zxid } from './stat.ts';
+export { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './encoding/utf8.ts';
+export * from './options/open-telemetry-types.ts';

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { ByteWriter } from './encoding/byte-writer.js';
-import { asCaller } from './commands/caller-prefix.js';
-import { encodeCommand } from './commands/command-codec.js';
-import { decodeCommand, type DecodedCommand } from './commands/command-decoder.js';
-import { withQuotaMark } from './commands/quota-guard-prefix.js';
-import type { Reply } from './replies/replies.js';
-import { appendReply, decodeReplies } from './replies/reply-codec.js';
+import { ByteWriter } from './encoding/byte-writer.ts';
+import { asCaller } from './commands/caller-prefix.ts';
+import { encodeCommand } from './commands/command-codec.ts';
+import { decodeCommand, type DecodedCommand } from './commands/command-decoder.ts';
+import { withQuotaMark } from './commands/quota-guard-prefix.ts';
+import type { Reply } from './replies/replies.ts';
+import { appendReply, decodeReplies } from './replies/reply-codec.ts';
 
 const releases = new URL('../testdata/releases/', import.meta.url);
 

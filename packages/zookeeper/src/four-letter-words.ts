@@ -1,7 +1,7 @@
 // ZooKeeper's four-letter words. Monitoring tools parse these texts, so they follow ZooKeeper's.
 import type { Zxid } from '@zkl/wire';
-import type { HostStatus } from './host-interface.js';
-import type { Counters } from './stats.js';
+import type { HostStatus } from './host-interface.ts';
+import type { Counters } from './stats.ts';
 
 /** The words that are served. */
 export const WORDS = ['ruok', 'isro', 'srvr', 'stat', 'mntr', 'conf', 'envi'] as const;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { WORDS } from './four-letter-words.js';
-import type { HostStatus } from './host-interface.js';
-import { MemoryHost, requests as r } from './testing/index.js';
+import { WORDS } from './four-letter-words.ts';
+import type { HostStatus } from './host-interface.ts';
+import { MemoryHost, requests as r } from './testing/index.ts';
 
 const STATUS: HostStatus = {
   ...{ version: '0.3.0', serverId: 2, clientPort: 2181, mode: 'leader', followers: 2, syncedFollowers: 1 },

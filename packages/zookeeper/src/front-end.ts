@@ -1,13 +1,13 @@
 import { ByteWriter } from '@zkl/wire';
-import { Connection } from './connection/connection.js';
-import { OvertakeLimit } from './connection/delivery-queue-bypass-limit.js';
-import type { SharedState } from './connection/shared-state.js';
-import { wordResponse, WORDS, type Word } from './four-letter-words.js';
-import type { ClientSocket, Host } from './host-interface.js';
-import { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from './limits.js';
-import { Counters, type FrontEndStats } from './stats.js';
-import { ThrottledLog } from './throttled-log.js';
-import { WatchTable } from './watches/watch-table.js';
+import { Connection } from './connection/connection.ts';
+import { OvertakeLimit } from './connection/delivery-queue-bypass-limit.ts';
+import type { SharedState } from './connection/shared-state.ts';
+import { wordResponse, WORDS, type Word } from './four-letter-words.ts';
+import type { ClientSocket, Host } from './host-interface.ts';
+import { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from './limits.ts';
+import { Counters, type FrontEndStats } from './stats.ts';
+import { ThrottledLog } from './throttled-log.ts';
+import { WatchTable } from './watches/watch-table.ts';
 
 /** A closed connection with this much unsent output is reset, since no budget counts it. */
 const LINGER_BYTES_MAX = 4 * 1_048_576;

@@ -2,7 +2,7 @@
 // the package holds neither the state machine nor the access policy.
 import type { ChangeHistory, ChangeTail, ReadSteps } from '@zkl/state-machine';
 import type { Acl, AuthId, SessionId, SingleReply, Zxid } from '@zkl/wire';
-import type { Runtime } from './runtime.js';
+import type { Runtime } from './runtime.ts';
 
 /** The part of `net.Socket` that the front end uses. */
 export interface ClientSocket {

@@ -1,8 +1,8 @@
-export type { ConnectRequest, Host, HostStatus, Link, LinkEvents, LinkQuery } from './host-interface.js';
-export { GLOBAL_RUNTIME } from './runtime.js';
-export { FrontEnd } from './front-end.js';
-export { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from './limits.js';
-export type { FrontEndStats } from './stats.js';
-export { socketAuthIds } from './socket-auth-ids.js';
-export { ImportError } from './import/import-error.js';
-export { readZooKeeperData } from './import/read-zookeeper-data.js';
+export type { ConnectRequest, Host, HostStatus, Link, LinkEvents, LinkQuery } from './host-interface.ts';
+export { GLOBAL_RUNTIME } from './runtime.ts';
+export { FrontEnd } from './front-end.ts';
+export { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from './limits.ts';
+export type { FrontEndStats } from './stats.ts';
+export { socketAuthIds } from './socket-auth-ids.ts';
+export { ImportError } from './import/import-error.ts';
+export { readZooKeeperData } from './import/read-zookeeper-data.ts';

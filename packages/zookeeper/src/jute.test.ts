@@ -1,7 +1,7 @@
 import { CODE_POINT } from '@zkl/dev-tools/code-point';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { JuteError, JuteReader, JuteWriter } from './jute.js';
+import { JuteError, JuteReader, JuteWriter } from './jute.ts';
 
 const int = fc.integer();
 const long = fc.maxSafeInteger();

@@ -1,5 +1,5 @@
 import type { AuthId } from '@zkl/wire';
-import { x509Subject } from './x509-subject.js';
+import { x509Subject } from './x509-subject.ts';
 
 /**
  * The auth IDs that a connection has without an `auth` request: `ip` and `x509`.

@@ -1,4 +1,4 @@
-import { OP } from './protocol.js';
+import { OP } from './protocol.ts';
 
 /** The figures for metrics. Counters start at zero with each run of the server. */
 export interface FrontEndStats {

@@ -1,7 +1,7 @@
 // `/zookeeper` and its children are not stored. Curator replaces its connection string with the
 // data of `/zookeeper/config`, so whoever could write that znode could redirect all clients.
 import { PERMISSION_READ, ZXID_ZERO, type Acl, type Stat } from '@zkl/wire';
-import type { Link } from './host-interface.js';
+import type { Link } from './host-interface.ts';
 
 /** The name of the system subtree. A stored znode with this name is hidden by it. */
 export const SYSTEM_NAME = 'zookeeper';

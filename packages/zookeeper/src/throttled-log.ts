@@ -1,5 +1,5 @@
-import type { HostLogger } from './host-interface.js';
-import type { Runtime } from './runtime.js';
+import type { HostLogger } from './host-interface.ts';
+import type { Runtime } from './runtime.ts';
 
 const INTERVAL_MS = 60_000;
 const LINES_PER_INTERVAL = 10;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { x509Subject } from './x509-subject.js';
+import { x509Subject } from './x509-subject.ts';
 
 function sequence(...parts: Buffer[]): Buffer {
   const content = Buffer.concat(parts);

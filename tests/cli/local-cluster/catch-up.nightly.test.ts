@@ -2,8 +2,8 @@ import { rm } from 'node:fs/promises';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { type Client, createClient } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startLocalCluster } from '../../support/local-cluster.js';
-import { temporaryFolder, zkl } from '../run-zkl.js';
+import { startLocalCluster } from '../../support/local-cluster.ts';
+import { temporaryFolder, zkl } from '../run-zkl.ts';
 
 type Folder = Awaited<ReturnType<typeof temporaryFolder>>;
 

@@ -6,8 +6,8 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { openProcessCluster, startProcessCluster } from '@zkl/cli/cluster';
 import { expect, test } from 'vitest';
-import { until } from '../../support/until.js';
-import { temporaryFolder, zkl, type Run } from '../run-zkl.js';
+import { until } from '../../support/until.ts';
+import { temporaryFolder, zkl, type Run } from '../run-zkl.ts';
 
 const INVALID = 'timing: { tickMs: 1000000 }';
 

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { rename } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { temporaryFolder, zkl } from '../run-zkl.js';
+import { temporaryFolder, zkl } from '../run-zkl.ts';
 
 test("a copy of a local cluster's directory is a separate cluster, and never affects the original", async () => {
   await using original = await temporaryFolder();

@@ -5,7 +5,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startProcessCluster } from '@zkl/cli/cluster';
 import { expect, test } from 'vitest';
-import { temporaryFolder, zkl } from '../run-zkl.js';
+import { temporaryFolder, zkl } from '../run-zkl.ts';
 
 /**
  * Runs one-shot commands against three real processes: start, use, kill the leader, restart it,

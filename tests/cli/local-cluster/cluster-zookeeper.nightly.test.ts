@@ -2,11 +2,11 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { requests } from '@zkl/zookeeper/testing';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { until } from '../../support/until.js';
-import { handshake } from '../../tls/support.js';
-import { openSession, tryConnect } from '../../zookeeper/harness.js';
-import { temporaryFolder, zkl } from '../run-zkl.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { until } from '../../support/until.ts';
+import { handshake } from '../../tls/support.ts';
+import { openSession, tryConnect } from '../../zookeeper/harness.ts';
+import { temporaryFolder, zkl } from '../run-zkl.ts';
 
 test('a local cluster keeps serving ZooKeeper clients after a resize and a restart', async () => {
   await using folder = await temporaryFolder();

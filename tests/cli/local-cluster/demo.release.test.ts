@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { run } from '../run-zkl.js';
+import { run } from '../run-zkl.ts';
 
 test('`npm run demo` runs to its end, and all of its checks pass', async () => {
   const demo = await run('packages/cli/src/demo.ts', [], { timeoutMs: 230_000 });

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { openProcessCluster } from '@zkl/cli/cluster';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { runStart } from './run-start.js';
+import { runStart } from './run-start.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const TIMEOUT = { timeout: 240_000 };

@@ -1,11 +1,11 @@
 import { createClient } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fileWith, POLICY, tokenOf } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster, type Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { zkl } from '../run-zkl.js';
+import { fileWith, POLICY, tokenOf } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster, type Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { zkl } from '../run-zkl.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

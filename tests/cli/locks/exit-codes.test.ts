@@ -5,9 +5,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { type Environment, main } from '../../../packages/cli/src/main.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { type Site, startSite } from '../transfer/transfer-site.js';
+import { type Environment, main } from '../../../packages/cli/src/main.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { type Site, startSite } from '../transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startLocalCluster } from '../../support/local-cluster.js';
-import { startZkl } from '../run-zkl.js';
+import { startLocalCluster } from '../../support/local-cluster.ts';
+import { startZkl } from '../run-zkl.ts';
 
 const run = promisify(execFile);
 

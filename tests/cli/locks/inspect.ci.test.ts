@@ -4,10 +4,10 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { SEMAPHORE_ENTRY_DATA } from '@zkl/wire/internal';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster, type Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { zkl } from '../run-zkl.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster, type Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { zkl } from '../run-zkl.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

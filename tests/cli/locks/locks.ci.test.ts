@@ -7,8 +7,8 @@ import { acquireLease, createClient, lockHolder, withLock } from '@zkl/client-sd
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startLocalCluster } from '../../support/local-cluster.js';
-import { type Run, startZkl, zkl } from '../run-zkl.js';
+import { startLocalCluster } from '../../support/local-cluster.ts';
+import { type Run, startZkl, zkl } from '../run-zkl.ts';
 
 let parent: string;
 let cluster: ProcessCluster;

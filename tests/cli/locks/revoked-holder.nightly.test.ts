@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { fileWith, hashOf, POLICY, startGuarded, tokenOf } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startZkl, zkl } from '../run-zkl.js';
+import { fileWith, hashOf, POLICY, startGuarded, tokenOf } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startZkl, zkl } from '../run-zkl.ts';
 
 test.each([
   ['with a command', ['--', 'sleep', '600']],

@@ -1,10 +1,10 @@
 /** With `-E 0`, a taken lock is a success. An outage must not pass for one. */
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster } from '../../support/cluster.js';
-import { PATIENCE_MS } from '../../support/until.js';
-import { siteAt } from '../transfer/transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster } from '../../support/cluster.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
+import { siteAt } from '../transfer/transfer-site.ts';
 
 const patiently = { timeout: PATIENCE_MS, interval: 5 };
 

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { blocksOf, Project, readPage } from './follow-page.js';
-import { runSnippet } from '../run-zkl.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { blocksOf, Project, readPage } from './follow-page.ts';
+import { runSnippet } from '../run-zkl.ts';
 
 test('the commands and the JavaScript in docs/data-model.md do what the page says', async () => {
   await using cleanup = new Cleanup();

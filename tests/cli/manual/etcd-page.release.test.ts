@@ -2,10 +2,10 @@
 import { spawnSync } from 'node:child_process';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { membersOf } from '../../support/ports.js';
-import { PATIENCE_MS } from '../../support/until.js';
-import { pasteTokens, Project, readPage } from './follow-page.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { membersOf } from '../../support/ports.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
+import { pasteTokens, Project, readPage } from './follow-page.ts';
 
 const hasEtcd = spawnSync('sh', ['-c', 'command -v etcd && command -v etcdctl']).status === 0;
 const page = await readPage('docs/from-etcd.md');

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startLocalCluster } from '../../support/local-cluster.js';
-import { run } from '../run-zkl.js';
+import { startLocalCluster } from '../../support/local-cluster.ts';
+import { run } from '../run-zkl.ts';
 
 /** Runs every short example, and compares its output line by line with what its README shows. */
 const folder = new URL('../../../examples/', import.meta.url);

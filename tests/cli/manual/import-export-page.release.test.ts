@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { blocksOf, commandsOf, Project, readPage } from './follow-page.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { blocksOf, commandsOf, Project, readPage } from './follow-page.ts';
 
 test('every command in docs/import-export.md does what the page says', async () => {
   await using cleanup = new Cleanup();

@@ -2,13 +2,13 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import { drainOf } from '@zkl/client-sdk/internal';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster } from '../../support/cluster.js';
-import { freePort } from '../../support/ports.js';
-import { openDatabase, postgresBin, type Database } from '../../support/postgres.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { fileOf } from '../../simulation/load-program.js';
-import { blocksOf, Project, readPage } from './follow-page.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster } from '../../support/cluster.ts';
+import { freePort } from '../../support/ports.ts';
+import { openDatabase, postgresBin, type Database } from '../../support/postgres.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { fileOf } from '../../simulation/load-program.ts';
+import { blocksOf, Project, readPage } from './follow-page.ts';
 
 test('the README and then the quick start do what they say, in separate terminals', async () => {
   await using cleanup = new Cleanup();

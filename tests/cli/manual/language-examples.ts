@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Cleanup } from '../../support/cleanup.js';
-import { Project, readPage, ROOT } from './follow-page.js';
+import type { Cleanup } from '../../support/cleanup.ts';
+import { Project, readPage, ROOT } from './follow-page.ts';
 
 export const hasTools =
   spawnSync('sh', ['-c', 'command -v grpc_python_plugin && command -v protoc-gen-go-grpc']).status === 0;

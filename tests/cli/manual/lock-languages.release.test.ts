@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { until } from '../../support/until.js';
-import { ROOT, type Command } from './follow-page.js';
-import { buildExamples, hasTools } from './language-examples.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { until } from '../../support/until.ts';
+import { ROOT, type Command } from './follow-page.ts';
+import { buildExamples, hasTools } from './language-examples.ts';
 
 const FAULTS = 50;
 const TTL_MS = 5_000;

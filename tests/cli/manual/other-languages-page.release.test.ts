@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { acquireLease, type Client } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster, type Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { blocksOf, Project, readPage, type Command } from './follow-page.js';
-import { buildExamples, hasTools } from './language-examples.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster, type Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { blocksOf, Project, readPage, type Command } from './follow-page.ts';
+import { buildExamples, hasTools } from './language-examples.ts';
 
 const JOINED = 'joined as ';
 const WORKING = 'working with token ';

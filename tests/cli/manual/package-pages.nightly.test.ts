@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startLocalCluster } from '../../support/local-cluster.js';
-import { runSnippet } from '../run-zkl.js';
+import { startLocalCluster } from '../../support/local-cluster.ts';
+import { runSnippet } from '../run-zkl.ts';
 
 /** Runs the programs in each package's README, which are the first that npm users try. */
 const root = new URL('../../../', import.meta.url);

@@ -7,13 +7,13 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { acquireLease, enqueue } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { until } from '../../support/until.js';
-import { blocksOf, commandsOf, Project, readPage, ROOT, type Command } from './follow-page.js';
-import { buildExamples, hasTools } from './language-examples.js';
-import { expectQuietDuring, idle } from './quiet-status.js';
-import { run } from '../run-zkl.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { until } from '../../support/until.ts';
+import { blocksOf, commandsOf, Project, readPage, ROOT, type Command } from './follow-page.ts';
+import { buildExamples, hasTools } from './language-examples.ts';
+import { expectQuietDuring, idle } from './quiet-status.ts';
+import { run } from '../run-zkl.ts';
 
 const GUIDES = [
   'locks',

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { zkl } from '../run-zkl.js';
+import { zkl } from '../run-zkl.ts';
 
 const PAUSE_MS = 1_500;
 /** A wait for a lock counts after 10 s, which no option shortens. */

@@ -5,9 +5,9 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startLocalCluster } from '../../support/local-cluster.js';
-import { runSnippet, zkl } from '../run-zkl.js';
-import { typeIntoShell } from '../type-into-shell.js';
+import { startLocalCluster } from '../../support/local-cluster.ts';
+import { runSnippet, zkl } from '../run-zkl.ts';
+import { typeIntoShell } from '../type-into-shell.ts';
 
 /** Runs the commands and programs of the README and the tour exactly as they are written. */
 const root = new URL('../../../', import.meta.url);

@@ -2,9 +2,9 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createClient, withLock, type Client } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { pasteTokens, Project, readPage } from './follow-page.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { pasteTokens, Project, readPage } from './follow-page.ts';
 
 /** Replaces the page's `sleep 10`: makes the servers reload the policy now. */
 async function reloadPolicy(project: Project): Promise<void> {

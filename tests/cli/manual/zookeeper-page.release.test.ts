@@ -1,11 +1,11 @@
 // Runs the commands of docs/from-zookeeper.md.
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { zkCli } from '../../zookeeper/clients/programs.js';
-import { openSession } from '../../zookeeper/harness.js';
-import { hasZooKeeper, startZooKeeper } from '../../zookeeper/real-zookeeper.js';
-import { Project, readPage } from './follow-page.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { zkCli } from '../../zookeeper/clients/programs.ts';
+import { openSession } from '../../zookeeper/harness.ts';
+import { hasZooKeeper, startZooKeeper } from '../../zookeeper/real-zookeeper.ts';
+import { Project, readPage } from './follow-page.ts';
 
 /**
  * Follows a page, with `replacements` for ZooKeeper's port and data directory. The server listens

@@ -1,13 +1,13 @@
 // Tests `zkl schedule`, which runs a program as a job.
 import { createClient, Schedules, type Client, type JobRun } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { send } from '../../../packages/cli/src/child-process/kill-process-tree.js';
-import { listProcesses } from '../../../packages/cli/src/child-process/list-processes.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { RARELY } from '../../support/stored-job.js';
-import { until } from '../../support/until.js';
-import { startZkl, zkl, type RunningZkl } from '../run-zkl.js';
+import { send } from '../../../packages/cli/src/child-process/kill-process-tree.ts';
+import { listProcesses } from '../../../packages/cli/src/child-process/list-processes.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { RARELY } from '../../support/stored-job.ts';
+import { until } from '../../support/until.ts';
+import { startZkl, zkl, type RunningZkl } from '../run-zkl.ts';
 
 const cleanup = new Cleanup();
 let baseUrl: string;

@@ -1,10 +1,10 @@
 // Tests `zkl schedules preview`.
 import { expect, test } from 'vitest';
 import { schedule } from '@zkl/client-sdk';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster } from '../../support/cluster.js';
-import { RARELY } from '../../support/stored-job.js';
-import { runInProcess } from '../transfer/transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster } from '../../support/cluster.ts';
+import { RARELY } from '../../support/stored-job.ts';
+import { runInProcess } from '../transfer/transfer-site.ts';
 
 /** No server listens there. */
 const preview = (...words: string[]) => runInProcess('127.0.0.1:1', ['schedules', 'preview', ...words]);

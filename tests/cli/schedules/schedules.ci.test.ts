@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { createClient, Lock, schedule, Schedules, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fileWith, startGuarded, tokenOf, untilRisen, type Guarded } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { backdateAttempt, RARELY, storeJob } from '../../support/stored-job.js';
-import { until } from '../../support/until.js';
-import { startZkl, zkl, type Run } from '../run-zkl.js';
-import { runInProcess } from '../transfer/transfer-site.js';
+import { fileWith, startGuarded, tokenOf, untilRisen, type Guarded } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { backdateAttempt, RARELY, storeJob } from '../../support/stored-job.ts';
+import { until } from '../../support/until.ts';
+import { startZkl, zkl, type Run } from '../run-zkl.ts';
+import { runInProcess } from '../transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;

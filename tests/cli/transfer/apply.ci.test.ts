@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startZkl } from '../run-zkl.js';
-import { numbered, type Site, startSite } from './transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startZkl } from '../run-zkl.ts';
+import { numbered, type Site, startSite } from './transfer-site.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

@@ -1,7 +1,7 @@
 // `apply` and `mv` read before they write, and must not lose another client's write in between.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { type Site, startSite } from './transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { type Site, startSite } from './transfer-site.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { numbered, type Site, startSite } from './transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { numbered, type Site, startSite } from './transfer-site.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

@@ -6,10 +6,10 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { requests, type RawClient } from '@zkl/zookeeper/testing';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { openSession } from '../../zookeeper/harness.js';
-import { type Site, siteAt, startSite } from './transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { openSession } from '../../zookeeper/harness.ts';
+import { type Site, siteAt, startSite } from './transfer-site.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

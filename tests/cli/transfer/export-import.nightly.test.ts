@@ -6,11 +6,11 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { requests } from '@zkl/zookeeper/testing';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fileWith, startGuarded, tokenOf } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { openSession } from '../../zookeeper/harness.js';
-import { startZkl, zkl } from '../run-zkl.js';
-import { type Contents, numbered, runInProcess, type Site, startSite } from './transfer-site.js';
+import { fileWith, startGuarded, tokenOf } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { openSession } from '../../zookeeper/harness.ts';
+import { startZkl, zkl } from '../run-zkl.ts';
+import { type Contents, numbered, runInProcess, type Site, startSite } from './transfer-site.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { enqueue, fencedSet, schedule } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { afterAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { RARELY, storeJob } from '../../support/stored-job.js';
-import { startSite } from './transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { RARELY, storeJob } from '../../support/stored-job.ts';
+import { startSite } from './transfer-site.ts';
 
 const cleanup = new Cleanup();
 const site = await startSite(cleanup);

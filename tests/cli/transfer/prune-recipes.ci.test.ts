@@ -7,12 +7,12 @@ import { OnlyOne } from '@zkl/nestjs';
 import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { afterAll, describe, expect, test } from 'vitest';
-import { Random } from '../../robustness/workload/random.js';
-import { startNest } from '../../sdk/contract/nest.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { startSite } from './transfer-site.js';
-import { USES } from '../undo/recipe-uses.js';
+import { Random } from '../../robustness/workload/random.ts';
+import { startNest } from '../../sdk/contract/nest.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { startSite } from './transfer-site.ts';
+import { USES } from '../undo/recipe-uses.ts';
 
 const HOUR_MS = 3_600_000;
 const cleanup = new Cleanup();

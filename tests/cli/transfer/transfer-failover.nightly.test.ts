@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { type Cluster, startCluster } from '../../support/cluster.js';
-import { numbered, type Site, siteAt } from './transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { type Cluster, startCluster } from '../../support/cluster.ts';
+import { numbered, type Site, siteAt } from './transfer-site.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

@@ -2,15 +2,15 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { type Client, createClient } from '@zkl/client-sdk';
-import { Connection, type ShellControl } from '../../../packages/cli/src/framework/context.js';
-import { type Invocation, parseInvocation } from '../../../packages/cli/src/framework/arguments/parse-invocation.js';
-import { toSettings } from '../../../packages/cli/src/framework/arguments/resolve-settings.js';
-import { commandTable } from '../../../packages/cli/src/commands/command-table.js';
-import { Output } from '../../../packages/cli/src/output/output.js';
-import { runCommand } from '../../../packages/cli/src/shell/run-invocation.js';
-import { type Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { startServer, type TestServerOptions } from '../../support/cluster.js';
-import { PATIENCE_MS } from '../../support/until.js';
+import { Connection, type ShellControl } from '../../../packages/cli/src/framework/context.ts';
+import { type Invocation, parseInvocation } from '../../../packages/cli/src/framework/arguments/parse-invocation.ts';
+import { toSettings } from '../../../packages/cli/src/framework/arguments/resolve-settings.ts';
+import { commandTable } from '../../../packages/cli/src/commands/command-table.ts';
+import { Output } from '../../../packages/cli/src/output/output.ts';
+import { runCommand } from '../../../packages/cli/src/shell/run-invocation.ts';
+import { type Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { startServer, type TestServerOptions } from '../../support/cluster.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
 
 /** Hooks that let a test act at an exact moment of a command. Their counts start at 1. */
 export interface Hooks {

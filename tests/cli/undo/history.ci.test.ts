@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startLocalCluster } from '../../support/local-cluster.js';
-import { runInProcess } from '../transfer/transfer-site.js';
+import { startLocalCluster } from '../../support/local-cluster.ts';
+import { runInProcess } from '../transfer/transfer-site.ts';
 
 let parent: string;
 let cluster: ProcessCluster;

@@ -1,4 +1,4 @@
-import type { Site } from '../transfer/transfer-site.js';
+import type { Site } from '../transfer/transfer-site.ts';
 
 /** The `undo` that takes back the last lines of the list, as a script builds it. */
 export async function lastLines(site: Site, root: string, count = 1): Promise<string[]> {

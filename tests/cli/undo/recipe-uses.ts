@@ -2,7 +2,7 @@
 import * as zkl from '@zkl/client-sdk';
 import type { LAYOUTS } from '@zkl/client-sdk/internal/tools';
 import { expect } from 'vitest';
-import type { Random } from '../../robustness/workload/random.js';
+import type { Random } from '../../robustness/workload/random.ts';
 
 export interface Scene {
   readonly client: zkl.Client;

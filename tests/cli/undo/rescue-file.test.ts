@@ -4,9 +4,9 @@ import { copyFile, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { enqueue, fencedSet, Queue, ZklError } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { storeJob } from '../../support/stored-job.js';
-import { type Hooks, numbered, startSite } from '../transfer/transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { storeJob } from '../../support/stored-job.ts';
+import { type Hooks, numbered, startSite } from '../transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

@@ -2,10 +2,10 @@
 import { join } from 'node:path';
 import { type Client, isZklError, type Session } from '@zkl/client-sdk';
 import { expect } from 'vitest';
-import { Random } from '../../robustness/workload/random.js';
-import type { Hooks, Site } from '../transfer/transfer-site.js';
-import { childrenOf, foreignQueue, PLAIN, USES } from './recipe-uses.js';
-import { expectReverted, Service } from './service.js';
+import { Random } from '../../robustness/workload/random.ts';
+import type { Hooks, Site } from '../transfer/transfer-site.ts';
+import { childrenOf, foreignQueue, PLAIN, USES } from './recipe-uses.ts';
+import { expectReverted, Service } from './service.ts';
 
 /** The site's `limits.historyChangesMax`. One transaction then evicts all earlier changes. */
 export const HISTORY_CHANGES = 1_000;

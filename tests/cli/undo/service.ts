@@ -1,7 +1,7 @@
 /** A service that runs beside the mistake, and what `undo --by` must leave of its writes. */
 import type { Client } from '@zkl/client-sdk';
 import { expect } from 'vitest';
-import { PLAIN, textOf } from './recipe-uses.js';
+import { PLAIN, textOf } from './recipe-uses.ts';
 
 /** The values of some znodes, by path. */
 type Values = ReadonlyMap<string, string>;

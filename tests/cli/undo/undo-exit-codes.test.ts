@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
 import { afterAll, describe, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { startSite } from '../transfer/transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { startSite } from '../transfer/transfer-site.ts';
 
 const HISTORY_CHANGES = 100;
 const cleanup = new Cleanup();

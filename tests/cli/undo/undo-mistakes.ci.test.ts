@@ -6,10 +6,10 @@ import { createClient } from '@zkl/client-sdk';
 import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { afterAll, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { PATIENCE_MS } from '../../support/until.js';
-import { startSite } from '../transfer/transfer-site.js';
-import { HISTORY_CHANGES, runSeed } from './run-seed.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
+import { startSite } from '../transfer/transfer-site.ts';
+import { HISTORY_CHANGES, runSeed } from './run-seed.ts';
 
 const SEEDS = sample(21, 21, 500);
 

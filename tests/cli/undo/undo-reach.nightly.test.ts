@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { DoubleBarrier, LeaderElection, withLock } from '@zkl/client-sdk';
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, test } from 'vitest';
-import { splitWords } from '../../../packages/cli/src/input/split-words.js';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { openSession } from '../../zookeeper/harness.js';
-import { numbered, type Site, siteAt, startSite } from '../transfer/transfer-site.js';
-import { lastLines } from './last-lines.js';
+import { splitWords } from '../../../packages/cli/src/input/split-words.ts';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { openSession } from '../../zookeeper/harness.ts';
+import { numbered, type Site, siteAt, startSite } from '../transfer/transfer-site.ts';
+import { lastLines } from './last-lines.ts';
 
 const SHORT = { limits: { historyChangesMax: 1_000 } };
 const CONFIG = { '.': 'root', db: null, 'db/host': 'old' };

@@ -1,8 +1,8 @@
 /** `undo` never lowers a fencing token, because that would admit a stale holder. */
 import { fencedGet, fencedSet } from '@zkl/client-sdk';
 import { afterAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startSite } from '../transfer/transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startSite } from '../transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 const site = await startSite(cleanup);

@@ -4,12 +4,12 @@ import { DoubleBarrier, enqueue, fencedSet, Lock, Queue, runOnce } from '@zkl/cl
 import { requests } from '@zkl/zookeeper/testing';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { splitWords } from '../../../packages/cli/src/input/split-words.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { until } from '../../support/until.js';
-import { openSession } from '../../zookeeper/harness.js';
-import { numbered, type Site, startSite } from '../transfer/transfer-site.js';
-import { lastLines } from './last-lines.js';
+import { splitWords } from '../../../packages/cli/src/input/split-words.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { until } from '../../support/until.ts';
+import { openSession } from '../../zookeeper/harness.ts';
+import { numbered, type Site, startSite } from '../transfer/transfer-site.ts';
+import { lastLines } from './last-lines.ts';
 
 const cleanup = new Cleanup();
 let site: Site;

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { systemClock } from '@zkl/consensus';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { type Cluster, startCluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { type Hooks, numbered, type Site, siteAt } from '../transfer/transfer-site.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { type Cluster, startCluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { type Hooks, numbered, type Site, siteAt } from '../transfer/transfer-site.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

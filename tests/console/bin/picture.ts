@@ -4,10 +4,10 @@ import { fileURLToPath } from 'node:url';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
-import { launchChromium } from '../../browser/browser.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster, type Cluster } from '../../support/cluster.js';
-import { blockHandover, openSession, waitInQueue } from '../clients.js';
+import { launchChromium } from '../../browser/browser.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster, type Cluster } from '../../support/cluster.ts';
+import { blockHandover, openSession, waitInQueue } from '../clients.ts';
 
 const pathOf = (name: string): string => fileURLToPath(new URL(`../../../docs/${name}`, import.meta.url));
 

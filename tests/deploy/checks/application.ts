@@ -1,8 +1,8 @@
 import type { IPodSpec } from 'kubernetes-models/v1';
 import { expect, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
-import { PATIENTLY } from '../support.js';
-import type { TestKubernetes } from './test-kubernetes.js';
+import { PATIENTLY } from '../support.ts';
+import type { TestKubernetes } from './test-kubernetes.ts';
 
 /** Follows a flag, runs a migration once, and holds a lock. It prints each event. */
 const PROGRAM = `const { createClient, jsonCodec, liveValue, runOnce, withLock } = require('/opt/zkl');

@@ -2,12 +2,12 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { PREVIOUS_RELEASE, ReleaseSource } from '../../upgrade/release-source.js';
-import type { Data } from '../pod-inputs.js';
-import { blocksOf, PATIENTLY, ROOT } from '../support.js';
-import { startApplication } from './application.js';
-import { NAMESPACE, startKubernetes, type TestKubernetes } from './test-kubernetes.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { PREVIOUS_RELEASE, ReleaseSource } from '../../upgrade/release-source.ts';
+import type { Data } from '../pod-inputs.ts';
+import { blocksOf, PATIENTLY, ROOT } from '../support.ts';
+import { startApplication } from './application.ts';
+import { NAMESPACE, startKubernetes, type TestKubernetes } from './test-kubernetes.ts';
 
 const RELEASE = 'zkl deploy/helm/zkl -f values.yaml';
 const ROLLOUT = 'kubectl rollout status statefulset/zkl --timeout=4m';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { ROOT, run, succeeds } from '../support.js';
-import { need } from './prepare.js';
+import { ROOT, run, succeeds } from '../support.ts';
+import { need } from './prepare.ts';
 
 function config(secret: string): Promise<string> {
   const compose = succeeds('command -v docker-compose') ? ['docker-compose'] : ['docker', 'compose'];

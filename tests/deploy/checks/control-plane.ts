@@ -4,10 +4,10 @@ import { request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { vi } from 'vitest';
-import type { Cleanup } from '../../support/cleanup.js';
-import { BRIDGE_ADDRESS, type Network } from '../network.js';
-import { kill, PATIENTLY, ROOT, run, start } from '../support.js';
-import { need, PATH } from './prepare.js';
+import type { Cleanup } from '../../support/cleanup.ts';
+import { BRIDGE_ADDRESS, type Network } from '../network.ts';
+import { kill, PATIENTLY, ROOT, run, start } from '../support.ts';
+import { need, PATH } from './prepare.ts';
 
 /** Runs a script whose `kubectl` and `helm` reach the API server. */
 export type Shell = (script: string) => Promise<string>;

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { createNetwork } from '../network.js';
-import { childOf, imageSettings, PATIENTLY, ROOT, run, start } from '../support.js';
-import { need, PACKED, unpackDebian } from './prepare.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { createNetwork } from '../network.ts';
+import { childOf, imageSettings, PATIENTLY, ROOT, run, start } from '../support.ts';
+import { need, PACKED, unpackDebian } from './prepare.ts';
 
 function versionsIn(lockFile: string): string[] {
   const { packages } = JSON.parse(readFileSync(lockFile, 'utf8')) as { packages: Record<string, { version: string }> };

@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { blocksOf, PATIENTLY } from '../support.js';
-import { startKubernetes, type TestKubernetes } from './test-kubernetes.js';
-import { SELECTED_NODE } from './zones.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { blocksOf, PATIENTLY } from '../support.ts';
+import { startKubernetes, type TestKubernetes } from './test-kubernetes.ts';
+import { SELECTED_NODE } from './zones.ts';
 
 const APPLY = 'kubectl apply -k deploy/kubernetes/cluster';
 const ROLLOUT = 'kubectl rollout status statefulset/zkl';

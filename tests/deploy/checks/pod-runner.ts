@@ -2,12 +2,12 @@ import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { IConfigMap, IPersistentVolumeClaim, IPod, ISecret, IService } from 'kubernetes-models/v1';
-import type { NameServer } from '../../sdk/cluster/name-server.js';
-import { MissingInput, type Namespace } from '../pod-inputs.js';
-import { Pods, type Pod, type PodsOptions } from '../pods.js';
-import { report } from '../support.js';
-import type { Api } from './control-plane.js';
-import { provision } from './zones.js';
+import type { NameServer } from '../../sdk/cluster/name-server.ts';
+import { MissingInput, type Namespace } from '../pod-inputs.ts';
+import { Pods, type Pod, type PodsOptions } from '../pods.ts';
+import { report } from '../support.ts';
+import type { Api } from './control-plane.ts';
+import { provision } from './zones.ts';
 
 const ROUND_MS = 1000;
 

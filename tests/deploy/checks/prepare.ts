@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { copyFile, mkdir, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { ROOT, run, succeeds } from '../support.js';
+import { ROOT, run, succeeds } from '../support.ts';
 
 /** The directory that deploy/pack.sh creates. */
 export const PACKED = join(ROOT, 'deploy/image/dist/zkl');

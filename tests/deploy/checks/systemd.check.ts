@@ -5,10 +5,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { createNetwork, type Host } from '../network.js';
-import { blocksOf, childOf, kill, PATIENTLY, report, ROOT, run, start } from '../support.js';
-import { need, PATH, unpackDebian } from './prepare.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { createNetwork, type Host } from '../network.ts';
+import { blocksOf, childOf, kill, PATIENTLY, report, ROOT, run, start } from '../support.ts';
+import { need, PATH, unpackDebian } from './prepare.ts';
 
 /** Runs a script on the machine, as root. */
 type Machine = (script: string) => Promise<string>;

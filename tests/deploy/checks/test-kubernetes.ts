@@ -4,16 +4,16 @@ import { once } from 'node:events';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { NameServer } from '../../sdk/cluster/name-server.js';
-import { temporaryDirectory, type Cleanup } from '../../support/cleanup.js';
-import { BRIDGE_ADDRESS, createNetwork, type Network } from '../network.js';
-import type { Data } from '../pod-inputs.js';
-import type { Pod } from '../pods.js';
-import { kill, PATIENTLY, report, ROOT, run, start } from '../support.js';
-import { startControlPlane, type Api } from './control-plane.js';
-import { PodRunner } from './pod-runner.js';
-import { need, PACKED } from './prepare.js';
-import { createZones } from './zones.js';
+import { NameServer } from '../../sdk/cluster/name-server.ts';
+import { temporaryDirectory, type Cleanup } from '../../support/cleanup.ts';
+import { BRIDGE_ADDRESS, createNetwork, type Network } from '../network.ts';
+import type { Data } from '../pod-inputs.ts';
+import type { Pod } from '../pods.ts';
+import { kill, PATIENTLY, report, ROOT, run, start } from '../support.ts';
+import { startControlPlane, type Api } from './control-plane.ts';
+import { PodRunner } from './pod-runner.ts';
+import { need, PACKED } from './prepare.ts';
+import { createZones } from './zones.ts';
 
 /** The namespace of the manual's commands. */
 export const NAMESPACE = 'coordination';

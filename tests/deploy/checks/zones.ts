@@ -1,6 +1,6 @@
 /** Three nodes in three zones, with volumes that only their zone can mount, as in most clouds. */
 import type { IPersistentVolumeClaim } from 'kubernetes-models/v1';
-import type { Api } from './control-plane.js';
+import type { Api } from './control-plane.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const DRIVER = 'zonal.example';

@@ -1,9 +1,9 @@
 import { openSync, readdirSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { allTargets } from '../all-targets.js';
-import { Coverage } from '../engine/coverage.js';
-import { fuzz } from '../engine/fuzz.js';
-import { hashOf } from '../engine/random.js';
+import { allTargets } from '../all-targets.ts';
+import { Coverage } from '../engine/coverage.ts';
+import { fuzz } from '../engine/fuzz.ts';
+import { hashOf } from '../engine/random.ts';
 
 /** The arguments of a fuzzing child process, passed as JSON. */
 export interface ProcessData {

@@ -13,11 +13,11 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { allTargets } from '../all-targets.js';
-import { judge } from '../engine/fuzz.js';
-import { hashOf } from '../engine/random.js';
-import type { FuzzTarget } from '../engine/target.js';
-import type { ProcessData, ChildMessage } from './fuzz-process.js';
+import { allTargets } from '../all-targets.ts';
+import { judge } from '../engine/fuzz.ts';
+import { hashOf } from '../engine/random.ts';
+import type { FuzzTarget } from '../engine/target.ts';
+import type { ProcessData, ChildMessage } from './fuzz-process.ts';
 
 const USAGE = `usage:
   npx nx fuzz tests                                   every target, a minute in all

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { getHeapStatistics } from 'node:v8';
-import type { Coverage } from './coverage.js';
-import { mutate, shorten } from './mutate.js';
-import { hashOf, Random } from './random.js';
-import { FuzzFinding, type FuzzTarget } from './target.js';
+import type { Coverage } from './coverage.ts';
+import { mutate, shorten } from './mutate.ts';
+import { hashOf, Random } from './random.ts';
+import { FuzzFinding, type FuzzTarget } from './target.ts';
 
 /** The seed, the duration and the hooks of a fuzzing run. */
 export interface FuzzOptions {

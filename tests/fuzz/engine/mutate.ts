@@ -1,4 +1,4 @@
-import type { Random } from './random.js';
+import type { Random } from './random.ts';
 
 /**
  * Tokens that often break decoders: property names of objects, unusual paths, boundary numbers and

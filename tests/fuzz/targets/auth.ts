@@ -10,15 +10,15 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import * as fc from 'fast-check';
-import { explain } from '../../../packages/server/src/security/auth/explain-policy.js';
-import { identify } from '../../../packages/server/src/security/auth/identify-caller.js';
-import { parseKeySet } from '../../../packages/server/src/security/auth/key-set.js';
-import { missingRightForCommand } from '../../../packages/server/src/security/auth/missing-rights.js';
-import { parsePolicy } from '../../../packages/server/src/security/auth/parse-policy.js';
-import { JwtVerifier } from '../../../packages/server/src/security/auth/jwt-verifier.js';
-import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/security/auth/bearer-tokens.js';
-import { formatLease, parseLease, secretOf } from '../../../packages/server/src/coordination/lock-service/lease.js';
-import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
+import { explain } from '../../../packages/server/src/security/auth/explain-policy.ts';
+import { identify } from '../../../packages/server/src/security/auth/identify-caller.ts';
+import { parseKeySet } from '../../../packages/server/src/security/auth/key-set.ts';
+import { missingRightForCommand } from '../../../packages/server/src/security/auth/missing-rights.ts';
+import { parsePolicy } from '../../../packages/server/src/security/auth/parse-policy.ts';
+import { JwtVerifier } from '../../../packages/server/src/security/auth/jwt-verifier.ts';
+import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/security/auth/bearer-tokens.ts';
+import { formatLease, parseLease, secretOf } from '../../../packages/server/src/coordination/lock-service/lease.ts';
+import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const inAuth = (...files: string[]): string[] => files.map((file) => `packages/server/src/security/auth/${file}.ts`);
 

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { ServerError } from '@zkl/server';
 import { BackupError } from '@zkl/server/backup';
 import * as fc from 'fast-check';
-import { decodeBackup } from '../../../packages/server/src/backup/backup-file.js';
-import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.js';
-import { beginLog } from '../../../packages/server/src/backup/headers.js';
-import { decodeLog } from '../../../packages/server/src/backup/log-file.js';
-import { framesOf, recorded } from '../../../packages/server/src/testing/test-backup-frames.js';
-import { parseUntil } from '../../../packages/server/src/backup/parse-restore-point.js';
-import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
+import { decodeBackup } from '../../../packages/server/src/backup/backup-file.ts';
+import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.ts';
+import { beginLog } from '../../../packages/server/src/backup/headers.ts';
+import { decodeLog } from '../../../packages/server/src/backup/log-file.ts';
+import { framesOf, recorded } from '../../../packages/server/src/testing/test-backup-frames.ts';
+import { parseUntil } from '../../../packages/server/src/backup/parse-restore-point.ts';
+import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
 

@@ -3,21 +3,21 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema, ErrorDetailSchema, Outcome } from '@zkl/protocol';
 import { appendReply, ByteWriter, FrameCutter } from '@zkl/wire';
 import * as fc from 'fast-check';
-import { MalformedReply } from '../../../packages/client-sdk/src/engine/cluster/unary-request.js';
-import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.js';
-import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.js';
-import { readGrpcStatus } from '../../../packages/client-sdk/src/transport/http2/grpc-status.js';
-import { decodeText } from '../../../packages/client-sdk/src/engine/codec/znode-data.js';
-import { encodeEdit, jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
-import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/connection/attach-stream.js';
-import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/connection/exchange-stream.js';
-import { STREAMING } from '../../../packages/client-sdk/src/engine/stream/connection/node-streaming-parts.js';
-import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/connection/session-stream.js';
-import { SharedBatch } from '../../../packages/client-sdk/src/engine/stream/watches/shared-batch.js';
-import { WatchBatches } from '../../../packages/client-sdk/src/client/watch/watch-batches.js';
-import { result } from '../../../packages/wire/src/testing/arbitraries.js';
-import { Random } from '../engine/random.js';
-import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
+import { MalformedReply } from '../../../packages/client-sdk/src/engine/cluster/unary-request.ts';
+import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.ts';
+import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.ts';
+import { readGrpcStatus } from '../../../packages/client-sdk/src/transport/http2/grpc-status.ts';
+import { decodeText } from '../../../packages/client-sdk/src/engine/codec/znode-data.ts';
+import { encodeEdit, jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.ts';
+import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/connection/attach-stream.ts';
+import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/connection/exchange-stream.ts';
+import { STREAMING } from '../../../packages/client-sdk/src/engine/stream/connection/node-streaming-parts.ts';
+import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/connection/session-stream.ts';
+import { SharedBatch } from '../../../packages/client-sdk/src/engine/stream/watches/shared-batch.ts';
+import { WatchBatches } from '../../../packages/client-sdk/src/client/watch/watch-batches.ts';
+import { result } from '../../../packages/wire/src/testing/arbitraries.ts';
+import { Random } from '../engine/random.ts';
+import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const detail = toBinary(
   ErrorDetailSchema,

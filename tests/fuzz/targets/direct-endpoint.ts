@@ -12,7 +12,7 @@ import {
   FrameCutter,
 } from '@zkl/wire';
 import * as fc from 'fast-check';
-import { must, type FuzzTarget } from '../engine/target.js';
+import { must, type FuzzTarget } from '../engine/target.ts';
 import {
   ANSWER_MS,
   attachMessages,
@@ -23,7 +23,7 @@ import {
   pathOf,
   STREAM_MS,
   theEndpoint,
-} from './endpoints.js';
+} from './endpoints.ts';
 
 const callOf = (id: number, input: Uint8Array): Uint8Array[] => [
   encodeCallStart({ id, timeoutMs: 300, path: pathOf(methodAt(input[0] ?? 0)) }),

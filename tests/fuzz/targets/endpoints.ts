@@ -17,8 +17,8 @@ import {
 import { createServer, type LogFields, type Logger, type ZklServer } from '@zkl/server';
 import { CLASS_READ } from '@zkl/wire';
 import * as fc from 'fast-check';
-import { PEER_MAGIC } from '../../../packages/server/src/peer/frames/peer-magic.js';
-import { must, type FuzzTarget } from '../engine/target.js';
+import { PEER_MAGIC } from '../../../packages/server/src/peer/frames/peer-magic.ts';
+import { must, type FuzzTarget } from '../engine/target.ts';
 
 /** The time limit for a response. The requests themselves have a deadline of 300 ms. */
 export const ANSWER_MS = 5_000;

@@ -1,7 +1,7 @@
 import { ZklError } from '@zkl/client-sdk';
 import * as fc from 'fast-check';
-import { withEnvironment } from '../../../packages/client-sdk/src/environment.js';
-import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
+import { withEnvironment } from '../../../packages/client-sdk/src/environment.ts';
+import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const endpointsVariable: FuzzTarget = {
   name: 'client-environment',

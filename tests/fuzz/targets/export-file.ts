@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import * as fc from 'fast-check';
-import { CommandError } from '../../../packages/cli/src/output/explain-error.js';
-import { readExport } from '../../../packages/cli/src/transfer/read-export.js';
-import { exportText } from '../../../packages/cli/src/transfer/write-export.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+import { CommandError } from '../../../packages/cli/src/output/explain-error.ts';
+import { readExport } from '../../../packages/cli/src/transfer/read-export.ts';
+import { exportText } from '../../../packages/cli/src/transfer/write-export.ts';
+import { codeOf, must, type FuzzTarget } from '../engine/target.ts';
 
 const entries = fc.uniqueArray(
   fc.record({

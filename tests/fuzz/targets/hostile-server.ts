@@ -14,7 +14,7 @@ import {
 import { createClient, isZklError, type Client } from '@zkl/client-sdk';
 import { CALL_GREETING, encodeCallEnd, encodePing, encodeSelect, FRAME_PING } from '@zkl/wire';
 import * as fc from 'fast-check';
-import { must, type FuzzTarget } from '../engine/target.js';
+import { must, type FuzzTarget } from '../engine/target.ts';
 
 const TIMEOUT_MS = 200;
 const SETTLES_MS = 3_000;

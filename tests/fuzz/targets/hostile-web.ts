@@ -10,9 +10,9 @@ import {
   ZnodeService,
 } from '@zkl/protocol';
 import * as fc from 'fast-check';
-import type { Channel } from '../../../packages/client-sdk/src/transport/channel/channel.js';
-import { openFetchChannel } from '../../../packages/client-sdk/src/transport/fetch/fetch-channel.js';
-import { must, type FuzzTarget } from '../engine/target.js';
+import type { Channel } from '../../../packages/client-sdk/src/transport/channel/channel.ts';
+import { openFetchChannel } from '../../../packages/client-sdk/src/transport/fetch/fetch-channel.ts';
+import { must, type FuzzTarget } from '../engine/target.ts';
 
 const SETTLES_MS = 3_000;
 const STATUS = [200, 200, 200, 400, 404, 503] as const;

@@ -8,23 +8,23 @@ import {
   HARD_STATE_FILE,
   sequenceOf,
   snapshotZxidOf,
-} from '../../../packages/log-store/src/base/format.js';
-import { readIdentity, writeIdentity } from '../../../packages/log-store/src/directory/identity.js';
-import { decodeSlots } from '../../../packages/log-store/src/directory/hard-state-file.js';
-import { scanSegment } from '../../../packages/log-store/src/log/segment-scan.js';
-import { decodeSegmentHeader } from '../../../packages/log-store/src/log/segment-header.js';
-import * as snapshot from '../../../packages/log-store/src/snapshot/snapshot-format.js';
+} from '../../../packages/log-store/src/base/format.ts';
+import { readIdentity, writeIdentity } from '../../../packages/log-store/src/directory/identity.ts';
+import { decodeSlots } from '../../../packages/log-store/src/directory/hard-state-file.ts';
+import { scanSegment } from '../../../packages/log-store/src/log/segment-scan.ts';
+import { decodeSegmentHeader } from '../../../packages/log-store/src/log/segment-header.ts';
+import * as snapshot from '../../../packages/log-store/src/snapshot/snapshot-format.ts';
 import {
   fillDirectory,
   DIRECTORY,
   openAndRead,
   type Contents,
-} from '../../../packages/log-store/src/testing/test-store.js';
-import { recordsOf } from '../../../packages/server/src/bin/inspect-records.js';
+} from '../../../packages/log-store/src/testing/test-store.ts';
+import { recordsOf } from '../../../packages/server/src/bin/inspect-records.ts';
 import { encodeCommand } from '@zkl/wire';
-import { command, u32, u53, zxid } from '../../../packages/wire/src/testing/arbitraries.js';
-import { joinOperations, splitOperations } from '../../../packages/consensus/src/node/block-payload-codec.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+import { command, u32, u53, zxid } from '../../../packages/wire/src/testing/arbitraries.ts';
+import { joinOperations, splitOperations } from '../../../packages/consensus/src/node/block-payload-codec.ts';
+import { codeOf, must, type FuzzTarget } from '../engine/target.ts';
 
 const storeFiles = (...names: string[]): string[] => names.map((name) => `packages/log-store/src/${name}.ts`);
 

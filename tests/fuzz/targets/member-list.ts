@@ -7,8 +7,8 @@ import {
 } from '@zkl/consensus';
 import { sampleMemberList } from '@zkl/consensus/testing';
 import * as fc from 'fast-check';
-import { zxid } from '../../../packages/wire/src/testing/arbitraries.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+import { zxid } from '../../../packages/wire/src/testing/arbitraries.ts';
+import { codeOf, must, type FuzzTarget } from '../engine/target.ts';
 
 const logged = fc.record({ zxid, list: fc.integer({ min: 1, max: 7 }).map(sampleMemberList) });
 

@@ -5,8 +5,8 @@ import {
   formatWorker,
   parseAssignment,
   parseWorker,
-} from '../../../packages/client-sdk/src/recipes/partitions/znode-json-formats.js';
-import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.js';
+} from '../../../packages/client-sdk/src/recipes/partitions/znode-json-formats.ts';
+import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const names = fc.array(fc.string(), { maxLength: 5 });
 const assignments = fc.array(fc.tuple(fc.oneof(fc.string(), fc.constant('__proto__')), names), { maxLength: 4 });

@@ -5,30 +5,30 @@ import {
   frameHandshakeInfo,
   encodeHandshakeInfo,
   type HandshakeInfoKey,
-} from '../../../packages/server/src/peer/messages/handshake-info-codec.js';
-import { FrameCursor } from '../../../packages/server/src/peer/frames/frame-cursor.js';
-import { FrameWriter } from '../../../packages/server/src/peer/frames/frame-writer.js';
-import { PeerError } from '../../../packages/server/src/peer/peer-error.js';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../../packages/server/src/peer/connection/empty-handshake-hooks.js';
+} from '../../../packages/server/src/peer/messages/handshake-info-codec.ts';
+import { FrameCursor } from '../../../packages/server/src/peer/frames/frame-cursor.ts';
+import { FrameWriter } from '../../../packages/server/src/peer/frames/frame-writer.ts';
+import { PeerError } from '../../../packages/server/src/peer/peer-error.ts';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../../packages/server/src/peer/connection/empty-handshake-hooks.ts';
 import {
   decodeDigestMessage,
   encodeDigestMessage,
   type DigestMessage,
-} from '../../../packages/server/src/peer/messages/digest-codec.js';
+} from '../../../packages/server/src/peer/messages/digest-codec.ts';
 import {
   decodeControlMessage,
   encodeControlMessage,
-} from '../../../packages/server/src/peer/messages/control-codec.js';
+} from '../../../packages/server/src/peer/messages/control-codec.ts';
 import {
   decodeMemberReply,
   decodeMemberRequest,
   encodeMemberReply,
   encodeMemberRequest,
-} from '../../../packages/server/src/peer/messages/member-request-codec.js';
-import type { MemberReply, MemberRequest } from '../../../packages/server/src/peer/messages/member-request.js';
-import { u32, zxid } from '../../../packages/wire/src/testing/arbitraries.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
-import { sealFrames } from './peer.js';
+} from '../../../packages/server/src/peer/messages/member-request-codec.ts';
+import type { MemberReply, MemberRequest } from '../../../packages/server/src/peer/messages/member-request.ts';
+import { u32, zxid } from '../../../packages/wire/src/testing/arbitraries.ts';
+import { codeOf, must, type FuzzTarget } from '../engine/target.ts';
+import { sealFrames } from './peer.ts';
 
 const KEY: HandshakeInfoKey = { secret: 'known to both', role: 'dialler', transcript: [Buffer.from('hello')] };
 /**

@@ -6,27 +6,27 @@ import {
   comparable,
   sampleMembershipMessages,
   sampleMessages,
-} from '../../../packages/consensus/src/testing/sample-messages.js';
-import { limitedBody } from '../../../packages/server/src/api/http/partial-body-limits.js';
-import { PartialRequests } from '../../../packages/server/src/api/rpc/partial-requests.js';
+} from '../../../packages/consensus/src/testing/sample-messages.ts';
+import { limitedBody } from '../../../packages/server/src/api/http/partial-body-limits.ts';
+import { PartialRequests } from '../../../packages/server/src/api/rpc/partial-requests.ts';
 import {
   decodeForwardReplies,
   decodeForwards,
   encodeForwardReplies,
   encodeForwards,
-} from '../../../packages/server/src/peer/messages/forward-codec.js';
+} from '../../../packages/server/src/peer/messages/forward-codec.ts';
 import {
   checkedBytes,
   FRAME,
   FRAME_FIXED_BYTES,
   HANDSHAKE_FRAME_BYTES_MAX,
-} from '../../../packages/server/src/peer/frames/frame.js';
-import { FrameCursor } from '../../../packages/server/src/peer/frames/frame-cursor.js';
-import { FrameReader } from '../../../packages/server/src/peer/frames/frame-reader.js';
-import { FrameWriter } from '../../../packages/server/src/peer/frames/frame-writer.js';
-import * as handshake from '../../../packages/server/src/peer/messages/handshake-codec.js';
-import { decodeMessage, encodeMessage } from '../../../packages/server/src/peer/messages/message-codec.js';
-import { PeerError, REFUSAL_CODES } from '../../../packages/server/src/peer/peer-error.js';
+} from '../../../packages/server/src/peer/frames/frame.ts';
+import { FrameCursor } from '../../../packages/server/src/peer/frames/frame-cursor.ts';
+import { FrameReader } from '../../../packages/server/src/peer/frames/frame-reader.ts';
+import { FrameWriter } from '../../../packages/server/src/peer/frames/frame-writer.ts';
+import * as handshake from '../../../packages/server/src/peer/messages/handshake-codec.ts';
+import { decodeMessage, encodeMessage } from '../../../packages/server/src/peer/messages/message-codec.ts';
+import { PeerError, REFUSAL_CODES } from '../../../packages/server/src/peer/peer-error.ts';
 import {
   decodeSnapshotAlive,
   decodeSnapshotChunk,
@@ -34,7 +34,7 @@ import {
   encodeSnapshotAlive,
   encodeSnapshotChunk,
   encodeSnapshotEnd,
-} from '../../../packages/server/src/peer/messages/snapshot-codec.js';
+} from '../../../packages/server/src/peer/messages/snapshot-codec.ts';
 import {
   decodeMoved,
   decodeTouch,
@@ -42,10 +42,10 @@ import {
   encodeMoved,
   encodeTouch,
   encodeTouchAck,
-} from '../../../packages/server/src/peer/messages/touch-codec.js';
-import { zxid, u32, u53 } from '../../../packages/wire/src/testing/arbitraries.js';
-import { Random } from '../engine/random.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+} from '../../../packages/server/src/peer/messages/touch-codec.ts';
+import { zxid, u32, u53 } from '../../../packages/wire/src/testing/arbitraries.ts';
+import { Random } from '../engine/random.ts';
+import { codeOf, must, type FuzzTarget } from '../engine/target.ts';
 
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 

@@ -1,9 +1,9 @@
 import { isZklError } from '@zkl/client-sdk';
 import * as fc from 'fast-check';
-import { parseRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.js';
-import type { JobZnodes } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
-import { jobStatusOf } from '../../../packages/client-sdk/src/recipes/schedule/admin/job-status.js';
-import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.js';
+import { parseRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.ts';
+import type { JobZnodes } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.ts';
+import { jobStatusOf } from '../../../packages/client-sdk/src/recipes/schedule/admin/job-status.ts';
+import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const time = fc.integer({ min: 0, max: 2 ** 42 });
 const run = fc.record({

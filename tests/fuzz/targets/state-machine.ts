@@ -11,13 +11,13 @@ import {
 import { LEVEL_OF_KEPT_QUOTAS, withQuotaMark } from '@zkl/wire/internal';
 import * as fc from 'fast-check';
 import { isDeepStrictEqual } from 'node:util';
-import { endOfWrite } from '../../../packages/state-machine/src/committed-block.js';
-import { WordHasher } from '../../../packages/state-machine/src/store/hash.js';
-import { HEADER_BYTES } from '../../../packages/state-machine/src/snapshot/snapshot-format.js';
-import { blockOf } from '../../../packages/state-machine/src/testing/block-feeder.js';
-import { acl, command, guard, guardedCommand, ruleCommand } from '../../../packages/wire/src/testing/arbitraries.js';
-import { joinOperations } from '../../../packages/consensus/src/node/block-payload-codec.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+import { endOfWrite } from '../../../packages/state-machine/src/committed-block.ts';
+import { WordHasher } from '../../../packages/state-machine/src/store/hash.ts';
+import { HEADER_BYTES } from '../../../packages/state-machine/src/snapshot/snapshot-format.ts';
+import { blockOf } from '../../../packages/state-machine/src/testing/block-feeder.ts';
+import { acl, command, guard, guardedCommand, ruleCommand } from '../../../packages/wire/src/testing/arbitraries.ts';
+import { joinOperations } from '../../../packages/consensus/src/node/block-payload-codec.ts';
+import { codeOf, must, type FuzzTarget } from '../engine/target.ts';
 
 const LIMITS = {
   sessionsMax: 100,

@@ -1,7 +1,7 @@
 import { isSpanContextValid } from '@opentelemetry/api';
 import * as fc from 'fast-check';
-import { parseTraceparent } from '../../../packages/server/src/api/tracing/traceparent.js';
-import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.js';
+import { parseTraceparent } from '../../../packages/server/src/api/tracing/traceparent.ts';
+import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const IDS = `${'1'.padStart(32, '0')}-${'a'.padStart(16, '0')}`;
 

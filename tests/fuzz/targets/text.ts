@@ -5,33 +5,33 @@ import { Readable } from 'node:stream';
 import { isZklError, ZklError } from '@zkl/client-sdk';
 import { isValidPath } from '@zkl/wire';
 import * as fc from 'fast-check';
-import { CLUSTER_FILE, readClusterFile } from '../../../packages/cli/src/local-cluster/state/cluster-file.js';
-import { ClusterError } from '../../../packages/cli/src/local-cluster/errors.js';
-import { parseLinuxStat } from '../../../packages/cli/src/local-cluster/process/process-identity.js';
-import { parseLogLine } from '../../../packages/cli/src/local-cluster/process/server-log.js';
-import * as parsers from '../../../packages/cli/src/framework/arguments/option-parsers.js';
-import { parseInvocation } from '../../../packages/cli/src/framework/arguments/parse-invocation.js';
-import { commandTable } from '../../../packages/cli/src/commands/command-table.js';
-import { readArguments, readLines } from '../../../packages/cli/src/framework/transaction/parse-transaction.js';
-import { roleOf } from '../../../packages/cli/src/completion/word-role.js';
-import { UsageError } from '../../../packages/cli/src/output/explain-error.js';
-import { loadHistory } from '../../../packages/cli/src/shell/history-file.js';
-import { continueWord, splitWords } from '../../../packages/cli/src/input/split-words.js';
-import { requirePath } from '../../../packages/client-sdk/src/base/options/path.js';
-import { decodeText } from '../../../packages/cli/src/base/decode-text.js';
-import { textLines } from '../../../packages/cli/src/input/text-lines.js';
-import { resolveOptions } from '../../../packages/client-sdk/src/engine/shared/resolve-options.js';
-import { parseEndpoint } from '../../../packages/client-sdk/src/base/options/endpoint-address.js';
-import { describeOptions } from '../../../packages/server/src/options/describe-options.js';
-import { loadOptions } from '../../../packages/server/src/options/load-options.js';
+import { CLUSTER_FILE, readClusterFile } from '../../../packages/cli/src/local-cluster/state/cluster-file.ts';
+import { ClusterError } from '../../../packages/cli/src/local-cluster/errors.ts';
+import { parseLinuxStat } from '../../../packages/cli/src/local-cluster/process/process-identity.ts';
+import { parseLogLine } from '../../../packages/cli/src/local-cluster/process/server-log.ts';
+import * as parsers from '../../../packages/cli/src/framework/arguments/option-parsers.ts';
+import { parseInvocation } from '../../../packages/cli/src/framework/arguments/parse-invocation.ts';
+import { commandTable } from '../../../packages/cli/src/commands/command-table.ts';
+import { readArguments, readLines } from '../../../packages/cli/src/framework/transaction/parse-transaction.ts';
+import { roleOf } from '../../../packages/cli/src/completion/word-role.ts';
+import { UsageError } from '../../../packages/cli/src/output/explain-error.ts';
+import { loadHistory } from '../../../packages/cli/src/shell/history-file.ts';
+import { continueWord, splitWords } from '../../../packages/cli/src/input/split-words.ts';
+import { requirePath } from '../../../packages/client-sdk/src/base/options/path.ts';
+import { decodeText } from '../../../packages/cli/src/base/decode-text.ts';
+import { textLines } from '../../../packages/cli/src/input/text-lines.ts';
+import { resolveOptions } from '../../../packages/client-sdk/src/engine/shared/resolve-options.ts';
+import { parseEndpoint } from '../../../packages/client-sdk/src/base/options/endpoint-address.ts';
+import { describeOptions } from '../../../packages/server/src/options/describe-options.ts';
+import { loadOptions } from '../../../packages/server/src/options/load-options.ts';
 import {
   formatAddress,
   parseAddress,
   parseMembers,
-} from '../../../packages/server/src/options/parse-member-addresses.js';
-import { OptionError } from '../../../packages/server/src/options/option-error.js';
-import { BrowserGuard } from '../../../packages/server/src/api/http/cors-and-host-guard.js';
-import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
+} from '../../../packages/server/src/options/parse-member-addresses.ts';
+import { OptionError } from '../../../packages/server/src/options/option-error.ts';
+import { BrowserGuard } from '../../../packages/server/src/api/http/cors-and-host-guard.ts';
+import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const texts = (...examples: string[]): fc.Arbitrary<Uint8Array> => fc.constantFrom(...examples).map(bytesOfText);
 

@@ -4,10 +4,10 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pemBlocks, pemText } from '@zkl/wire';
 import * as fc from 'fast-check';
-import { certificateInfoOf } from '../../../packages/server/src/security/certificates/certificate-info.js';
-import { signCertificate } from '../../../packages/server/src/security/certificates/sign-certificate.js';
-import { whenFirstRecord } from '../../../packages/server/src/security/tls/await-client-hello.js';
-import { bytesOfText, must, type FuzzTarget } from '../engine/target.js';
+import { certificateInfoOf } from '../../../packages/server/src/security/certificates/certificate-info.ts';
+import { signCertificate } from '../../../packages/server/src/security/certificates/sign-certificate.ts';
+import { whenFirstRecord } from '../../../packages/server/src/security/tls/await-client-hello.ts';
+import { bytesOfText, must, type FuzzTarget } from '../engine/target.ts';
 
 const BLANK = 'x'.repeat(48);
 const blank = await signCertificate({

@@ -59,8 +59,8 @@ import {
   zxid,
   data,
   path,
-} from '../../../packages/wire/src/testing/arbitraries.js';
-import { bytesOfText, isText, must, textOf, type FuzzTarget } from '../engine/target.js';
+} from '../../../packages/wire/src/testing/arbitraries.ts';
+import { bytesOfText, isText, must, textOf, type FuzzTarget } from '../engine/target.ts';
 
 const tags = fc.record({
   writeId: fc.record({

@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { ImportError } from '@zkl/zookeeper';
 import * as fc from 'fast-check';
-import { adler32 } from '../../../packages/zookeeper/src/import/adler32.js';
-import type { DataFile } from '../../../packages/zookeeper/src/import/data-files.js';
-import { memoryFile, zxid } from '../../../packages/zookeeper/src/testing/test-snapshots-and-logs.js';
-import { replay } from '../../../packages/zookeeper/src/testing/test-replay.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+import { adler32 } from '../../../packages/zookeeper/src/import/adler32.ts';
+import type { DataFile } from '../../../packages/zookeeper/src/import/data-files.ts';
+import { memoryFile, zxid } from '../../../packages/zookeeper/src/testing/test-snapshots-and-logs.ts';
+import { replay } from '../../../packages/zookeeper/src/testing/test-replay.ts';
+import { codeOf, must, type FuzzTarget } from '../engine/target.ts';
 
 const RECORDED = new URL('../../../packages/zookeeper/testdata/zookeeper-3.8.0/version-2/', import.meta.url);
 const SNAPSHOT = readFileSync(new URL('snapshot.42', RECORDED));

@@ -3,9 +3,9 @@ import { rootCertificates } from 'node:tls';
 import { ZXID_ZERO } from '@zkl/wire';
 import { JuteWriter, MemoryHost, RawClient, requests as r, type RawRequest } from '@zkl/zookeeper/testing';
 import * as fc from 'fast-check';
-import { WORDS } from '../../../packages/zookeeper/src/four-letter-words.js';
-import { x509Subject } from '../../../packages/zookeeper/src/x509-subject.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+import { WORDS } from '../../../packages/zookeeper/src/four-letter-words.ts';
+import { x509Subject } from '../../../packages/zookeeper/src/x509-subject.ts';
+import { codeOf, must, type FuzzTarget } from '../engine/target.ts';
 
 const SOURCES = 'packages/zookeeper/src';
 /**

@@ -13,10 +13,10 @@ import { gzipSync } from 'node:zlib';
 import { parseMoment } from '@zkl/lab/run/moment-link';
 import { Run } from '@zkl/lab/run/run';
 import type { Page } from 'playwright-core';
-import { buildPage } from '../../../tools/lab/build-page.js';
-import { bundle } from '../../../tools/lab/bundle.js';
-import { launchChromium } from '../../browser/browser.js';
-import { hashesInPage, serveFiles } from '../support.js';
+import { buildPage } from '../../../tools/lab/build-page.ts';
+import { bundle } from '../../../tools/lab/bundle.ts';
+import { launchChromium } from '../../browser/browser.ts';
+import { hashesInPage, serveFiles } from '../support.ts';
 
 const SEEDS = 100;
 const html = await buildPage();

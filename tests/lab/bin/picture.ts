@@ -1,6 +1,6 @@
 /** `npx nx lab-picture tests`: takes the screenshot of the lab that the README shows. */
-import { buildPage } from '../../../tools/lab/build-page.js';
-import { launchChromium } from '../../browser/browser.js';
+import { buildPage } from '../../../tools/lab/build-page.ts';
+import { launchChromium } from '../../browser/browser.ts';
 
 await using browser = await launchChromium();
 const page = await browser.newPage({

@@ -15,11 +15,11 @@
  */
 import { parseArgs } from 'node:util';
 import { checkHistory } from '@zkl/simulator/history';
-import { ALL_FAULTS } from '../faults/all-faults.js';
-import { FAULT_KINDS } from '../faults/fault.js';
-import { readHistory } from '../history/read-history.js';
-import { runRounds } from './run-rounds.js';
-import { describeReport } from './trial-report.js';
+import { ALL_FAULTS } from '../faults/all-faults.ts';
+import { FAULT_KINDS } from '../faults/fault.ts';
+import { readHistory } from '../history/read-history.ts';
+import { runRounds } from './run-rounds.ts';
+import { describeReport } from './trial-report.ts';
 
 const USAGE = `usage:
   npx nx robustness tests                         faults of all kinds for 60 seconds, then the check

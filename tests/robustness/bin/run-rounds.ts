@@ -1,9 +1,9 @@
-import { faultsNamed } from '../faults/all-faults.js';
-import type { Fault } from '../faults/fault.js';
-import { Random } from '../workload/random.js';
-import { runTrial } from './run-trial.js';
-import { Tally, type InjectedFault } from './tally.js';
-import { describeCalls, describeFaults, describeReport } from './trial-report.js';
+import { faultsNamed } from '../faults/all-faults.ts';
+import type { Fault } from '../faults/fault.ts';
+import { Random } from '../workload/random.ts';
+import { runTrial } from './run-trial.ts';
+import { Tally, type InjectedFault } from './tally.ts';
+import { describeCalls, describeFaults, describeReport } from './trial-report.ts';
 
 /** The options of a long robustness run. */
 export interface RunOptions {

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HistoryRecord, HistoryReport } from '@zkl/simulator/history';
-import { FaultInjector } from '../faults/fault-injector.js';
-import type { Fault, FaultContext } from '../faults/fault.js';
-import { checkServerLogs, startTrialCluster } from '../faults/trial-cluster.js';
-import { Trial } from '../faults/trial.js';
-import { nowUs } from '../history/history-recorder.js';
-import { ALL_PARTS } from '../workload/workload-parts.js';
-import { Random } from '../workload/random.js';
-import type { InjectedFault } from './tally.js';
+import { FaultInjector } from '../faults/fault-injector.ts';
+import type { Fault, FaultContext } from '../faults/fault.ts';
+import { checkServerLogs, startTrialCluster } from '../faults/trial-cluster.ts';
+import { Trial } from '../faults/trial.ts';
+import { nowUs } from '../history/history-recorder.ts';
+import { ALL_PARTS } from '../workload/workload-parts.ts';
+import { Random } from '../workload/random.ts';
+import type { InjectedFault } from './tally.ts';
 
 /** The options of one trial. */
 export interface TrialRunOptions {

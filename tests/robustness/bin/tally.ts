@@ -1,5 +1,5 @@
 import { isCall, type HistoryRecord } from '@zkl/simulator/history';
-import { isAcknowledged } from '../faults/trial.js';
+import { isAcknowledged } from '../faults/trial.ts';
 
 /** One injected fault, with its times on the history's clock. */
 export interface InjectedFault {

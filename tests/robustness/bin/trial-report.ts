@@ -1,6 +1,6 @@
 import type { HistoryReport } from '@zkl/simulator/history';
-import type { InjectedFault, Tally } from './tally.js';
-import { distributionOf } from './statistics.js';
+import type { InjectedFault, Tally } from './tally.ts';
+import { distributionOf } from './statistics.ts';
 
 const ms = (value: number): string => `${value.toFixed(0)} ms`;
 

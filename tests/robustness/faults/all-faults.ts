@@ -1,8 +1,8 @@
-import { CLOCK_FAULTS } from './clock-faults.js';
-import { DISK_FAULTS } from './disk-faults.js';
-import { FAULT_KINDS, type Fault, type FaultKind } from './fault.js';
-import { NETWORK_FAULTS } from './network-faults.js';
-import { PROCESS_FAULTS } from './process-faults.js';
+import { CLOCK_FAULTS } from './clock-faults.ts';
+import { DISK_FAULTS } from './disk-faults.ts';
+import { FAULT_KINDS, type Fault, type FaultKind } from './fault.ts';
+import { NETWORK_FAULTS } from './network-faults.ts';
+import { PROCESS_FAULTS } from './process-faults.ts';
 
 export const ALL_FAULTS: readonly Fault[] = [...NETWORK_FAULTS, ...DISK_FAULTS, ...CLOCK_FAULTS, ...PROCESS_FAULTS];
 

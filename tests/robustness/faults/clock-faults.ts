@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { pickServer, type Fault } from './fault.js';
+import { pickServer, type Fault } from './fault.ts';
 
 const HOUR_MS = 3_600_000;
 const OUTAGE_MS_MAX = 4_000;

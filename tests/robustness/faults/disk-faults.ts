@@ -1,11 +1,11 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { DiskFaultSpec } from '../injection/fault-spec.js';
-import { endOfLog, flipBit, tearAt, wipe } from './data-folder.js';
-import { pickServer, type Fault, type FaultContext } from './fault.js';
-import { untilOthersCaughtUp } from './others-caught-up.js';
-import { until } from '../../support/until.js';
+import type { DiskFaultSpec } from '../injection/fault-spec.ts';
+import { endOfLog, flipBit, tearAt, wipe } from './data-folder.ts';
+import { pickServer, type Fault, type FaultContext } from './fault.ts';
+import { untilOthersCaughtUp } from './others-caught-up.ts';
+import { until } from '../../support/until.ts';
 
 const OUTAGE_MS_MAX = 4_000;
 /**

@@ -1,5 +1,5 @@
-import { isAcknowledged, type Trial } from './trial.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
+import { isAcknowledged, type Trial } from './trial.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 /** The measurement of one leader failover under load. */
 export interface Failover {

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { renameFile } from '@zkl/log-store';
-import { appliedVersionFileOf, faultSpecFileOf, type FaultSpec } from '../injection/fault-spec.js';
-import { until } from '../../support/until.js';
+import { appliedVersionFileOf, faultSpecFileOf, type FaultSpec } from '../injection/fault-spec.ts';
+import { until } from '../../support/until.ts';
 
 /** Injects disk and clock faults into server processes, and waits until they take effect. */
 export class FaultInjector {

@@ -1,8 +1,8 @@
 import type { ProcessCluster } from '@zkl/cli/cluster';
-import type { Network } from '../network/network.js';
-import type { Random } from '../workload/random.js';
-import type { FaultInjector } from './fault-injector.js';
-import type { Trial } from './trial.js';
+import type { Network } from '../network/network.ts';
+import type { Random } from '../workload/random.ts';
+import type { FaultInjector } from './fault-injector.ts';
+import type { Trial } from './trial.ts';
 
 export const FAULT_KINDS = ['network', 'disk', 'clock', 'process'] as const;
 

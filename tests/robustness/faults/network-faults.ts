@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { NetworkNode } from '../network/network.js';
-import { anotherThan, leaderOf, minorityWith, pickServer, type Fault, type FaultContext } from './fault.js';
+import type { NetworkNode } from '../network/network.ts';
+import { anotherThan, leaderOf, minorityWith, pickServer, type Fault, type FaultContext } from './fault.ts';
 
 const OUTAGE_MS_MIN = 500;
 const OUTAGE_MS_MAX = 5_000;

@@ -1,5 +1,5 @@
-import type { FaultContext } from './fault.js';
-import { until } from '../../support/until.js';
+import type { FaultContext } from './fault.ts';
+import { until } from '../../support/until.ts';
 
 /**
  * Waits until all servers except `id` have applied every acknowledged write. A fault that destroys

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { wipe } from './data-folder.js';
-import { leaderOf, minorityWith, pickServer, type Fault, type FaultContext } from './fault.js';
-import { untilOthersCaughtUp } from './others-caught-up.js';
+import { wipe } from './data-folder.ts';
+import { leaderOf, minorityWith, pickServer, type Fault, type FaultContext } from './fault.ts';
+import { untilOthersCaughtUp } from './others-caught-up.ts';
 
 /** The longest time that a killed server stays down, in milliseconds. */
 const OUTAGE_MS_MAX = 3_000;

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compareDigests, type MemberStatus, type ProcessCluster } from '@zkl/cli/cluster';
 import { formatZxidNumber } from '@zkl/simulator/history';
-import { buildFile, buildProgram } from '../../build/build-program.js';
-import { throwIfAssertionFailed } from '../../support/failed-assertion.js';
-import { startLocalCluster } from '../../support/local-cluster.js';
-import { Network } from '../network/network.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
+import { buildFile, buildProgram } from '../../build/build-program.ts';
+import { throwIfAssertionFailed } from '../../support/failed-assertion.ts';
+import { startLocalCluster } from '../../support/local-cluster.ts';
+import { Network } from '../network/network.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 /** The options of a trial's cluster. */
 export interface TrialClusterOptions {

@@ -10,12 +10,12 @@ import {
   type HistoryRecord,
   type HistoryReport,
 } from '@zkl/simulator/history';
-import { HistoryRecorder } from '../history/history-recorder.js';
-import { FEW_PARTS } from '../workload/workload-parts.js';
-import { Workload, type WorkloadOptions } from '../workload/workload.js';
-import { checkServerLogs, equalDigests, type TrialCluster } from './trial-cluster.js';
-import { PATIENCE_MS } from '../../support/until.js';
-import { within } from './within.js';
+import { HistoryRecorder } from '../history/history-recorder.ts';
+import { FEW_PARTS } from '../workload/workload-parts.ts';
+import { Workload, type WorkloadOptions } from '../workload/workload.ts';
+import { checkServerLogs, equalDigests, type TrialCluster } from './trial-cluster.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
+import { within } from './within.ts';
 
 /** Options of a {@link Trial}. */
 export type TrialOptions = Partial<Omit<WorkloadOptions, 'reach' | 'recorder' | 'root' | 'parts'>> & {

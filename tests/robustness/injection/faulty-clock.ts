@@ -1,4 +1,4 @@
-import type { ClockFaultSpec } from './fault-spec.js';
+import type { ClockFaultSpec } from './fault-spec.ts';
 
 /**
  * Replaces the process's global clocks and timers, so that a test can offset the wall clock and

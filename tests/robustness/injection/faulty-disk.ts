@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import fsp from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { resolve } from 'node:path';
-import type { DiskCall, DiskFaultSpec } from './fault-spec.js';
+import type { DiskCall, DiskFaultSpec } from './fault-spec.ts';
 
 type Done = (error: NodeJS.ErrnoException | null, count?: number) => void;
 type Anything = (...args: never[]) => unknown;

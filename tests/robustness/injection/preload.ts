@@ -5,9 +5,9 @@
  */
 import fs from 'node:fs';
 import { Socket } from 'node:net';
-import { FaultyClock } from './faulty-clock.js';
-import { FaultyDisk } from './faulty-disk.js';
-import { appliedVersionFileOf, faultSpecFileOf, type FaultSpec } from './fault-spec.js';
+import { FaultyClock } from './faulty-clock.ts';
+import { FaultyDisk } from './faulty-disk.ts';
+import { appliedVersionFileOf, faultSpecFileOf, type FaultSpec } from './fault-spec.ts';
 
 /** The interval at which the file with the faults is polled. */
 const POLL_MS = 20;

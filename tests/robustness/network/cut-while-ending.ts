@@ -1,9 +1,9 @@
 /** A program that closes a proxy just as it forwards the end of a stream, and must then exit. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
-import { Random } from '../workload/random.js';
-import { LinkProxy } from './link-proxy.js';
-import { Path } from './path.js';
+import { Random } from '../workload/random.ts';
+import { LinkProxy } from './link-proxy.ts';
+import { Path } from './path.ts';
 
 const server = createServer((socket) => socket.on('error', () => undefined).resume());
 await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Path } from './path.js';
+import type { Path } from './path.ts';
 
 /** The bytes that a proxy buffers before it pauses the sender, like a full TCP window. */
 const HELD_BYTES_MAX = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { resetConnection } from '@zkl/dev-tools/reset-connection';
-import { Direction } from './direction.js';
-import type { Path } from './path.js';
+import { Direction } from './direction.ts';
+import type { Path } from './path.ts';
 
 /**
  * A TCP proxy from one server, or from the clients, to a server. It injects the faults of both

@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import type { Dial } from '@zkl/client-sdk';
 import type { ClusterMember } from '@zkl/cli/cluster';
-import { Random } from '../workload/random.js';
-import { LinkProxy } from './link-proxy.js';
-import { Path, type PathFaultSpec } from './path.js';
+import { Random } from '../workload/random.ts';
+import { LinkProxy } from './link-proxy.ts';
+import { Path, type PathFaultSpec } from './path.ts';
 
 /** A node of the simulated network: a server's id, or `clients` for all clients together. */
 export type NetworkNode = number | 'clients';

@@ -1,4 +1,4 @@
-import type { Random } from '../workload/random.js';
+import type { Random } from '../workload/random.ts';
 
 /** The faults on the traffic in one direction between two nodes. */
 export interface PathFaultSpec {

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { isZklError } from '@zkl/client-sdk';
-import type { HistoryRecorder } from '../history/history-recorder.js';
-import type { Caller } from './caller.js';
-import type { ContendedKeys } from './contended-keys.js';
-import type { Random } from './random.js';
+import type { HistoryRecorder } from '../history/history-recorder.ts';
+import type { Caller } from './caller.ts';
+import type { ContendedKeys } from './contended-keys.ts';
+import type { Random } from './random.ts';
 
 /** The context in which an actor of a workload runs. */
 export interface ActorContext {

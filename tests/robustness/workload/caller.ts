@@ -12,8 +12,8 @@ import type {
   Value,
   WriteCall,
 } from '@zkl/simulator/history';
-import { nowUs, type HistoryRecorder } from '../history/history-recorder.js';
-import { applySteps, toStepResult } from './steps.js';
+import { nowUs, type HistoryRecorder } from '../history/history-recorder.ts';
+import { applySteps, toStepResult } from './steps.ts';
 
 /** Converts a zxid to the number that histories use: epoch × 2^32 + counter. */
 export function zxidNumber(zxid: bigint): number {

@@ -3,11 +3,11 @@ import { firstSeed } from '@zkl/dev-tools/seeds';
 import { checkHistory, isWrite, UNKNOWN_WRITES_MAX } from '@zkl/simulator/history';
 import { startTestCluster } from '@zkl/testing';
 import { expect, test } from 'vitest';
-import { HistoryRecorder } from '../history/history-recorder.js';
-import { keys } from './actors/keys.js';
-import { Caller } from './caller.js';
-import { ContendedKeys } from './contended-keys.js';
-import { Random } from './random.js';
+import { HistoryRecorder } from '../history/history-recorder.ts';
+import { keys } from './actors/keys.ts';
+import { Caller } from './caller.ts';
+import { ContendedKeys } from './contended-keys.ts';
+import { Random } from './random.ts';
 
 const CLIENTS = 6;
 const CALLS = 1_000;

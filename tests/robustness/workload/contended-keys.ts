@@ -1,5 +1,5 @@
 import { UNKNOWN_WRITES_MAX } from '@zkl/simulator/history';
-import type { Recorded } from './caller.js';
+import type { Recorded } from './caller.ts';
 
 /** The number of znodes that all clients create, update and delete concurrently. */
 export const KEYS = 6;

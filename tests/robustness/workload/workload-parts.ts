@@ -1,9 +1,9 @@
-import type { Actor, ActorContext } from './actor.js';
-import { increments, keys, readers, register, sequence } from './actors/keys.js';
-import { candidates, lockers } from './actors/contenders.js';
-import { sessions } from './actors/sessions.js';
-import { subtrees, transfers } from './actors/trees.js';
-import type { WatchPlan } from './actors/watchers.js';
+import type { Actor, ActorContext } from './actor.ts';
+import { increments, keys, readers, register, sequence } from './actors/keys.ts';
+import { candidates, lockers } from './actors/contenders.ts';
+import { sessions } from './actors/sessions.ts';
+import { subtrees, transfers } from './actors/trees.ts';
+import type { WatchPlan } from './actors/watchers.ts';
 
 /** A kind of client in a workload: its behavior, and how many instances of it run. */
 export interface Part {

@@ -1,13 +1,13 @@
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
-import { PATIENCE_MS } from '../../support/until.js';
-import type { HistoryRecorder } from '../history/history-recorder.js';
-import type { Actor, ActorContext } from './actor.js';
-import { accountPaths } from './actors/trees.js';
-import { Watcher } from './actors/watchers.js';
-import { Caller, isDone } from './caller.js';
-import { ContendedKeys } from './contended-keys.js';
-import { ALL_PARTS, PINNED_PARTS, watchPlans, type Part } from './workload-parts.js';
-import { Random } from './random.js';
+import { PATIENCE_MS } from '../../support/until.ts';
+import type { HistoryRecorder } from '../history/history-recorder.ts';
+import type { Actor, ActorContext } from './actor.ts';
+import { accountPaths } from './actors/trees.ts';
+import { Watcher } from './actors/watchers.ts';
+import { Caller, isDone } from './caller.ts';
+import { ContendedKeys } from './contended-keys.ts';
+import { ALL_PARTS, PINNED_PARTS, watchPlans, type Part } from './workload-parts.ts';
+import { Random } from './random.ts';
 
 /** What a {@link Workload} does, and how much. */
 export interface WorkloadOptions {

@@ -5,10 +5,10 @@ import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { until } from '../../support/until.js';
-import { CHANNELS, startGuardedCluster, TOKENS, type ChannelName, type GuardedCluster } from '../guarded-cluster.js';
-import { failure } from '../support.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { until } from '../../support/until.ts';
+import { CHANNELS, startGuardedCluster, TOKENS, type ChannelName, type GuardedCluster } from '../guarded-cluster.ts';
+import { failure } from '../support.ts';
 
 /** Servers accept a JWT for this long after it expires, because clocks differ. */
 const TOLERANCE_MS = 30_000;

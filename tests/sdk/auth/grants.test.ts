@@ -20,11 +20,11 @@ import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { WriteIdentity } from '../../../packages/client-sdk/src/engine/stream/writes/write-identity.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { until } from '../../support/until.js';
-import { CHANNELS, startGuardedCluster, TOKENS, type GuardedCluster } from '../guarded-cluster.js';
-import { failure } from '../support.js';
+import { WriteIdentity } from '../../../packages/client-sdk/src/engine/stream/writes/write-identity.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { until } from '../../support/until.ts';
+import { CHANNELS, startGuardedCluster, TOKENS, type GuardedCluster } from '../guarded-cluster.ts';
+import { failure } from '../support.ts';
 
 const cleanup = new Cleanup();
 let cluster: GuardedCluster;

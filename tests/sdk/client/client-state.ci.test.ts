@@ -1,8 +1,8 @@
 import { createClient, type ClientState } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 it.concurrent.each([true, false])('client.state shows whether the cluster serves (stream: %s)', async (stream) => {
   await using cluster = await Cluster.start(3);

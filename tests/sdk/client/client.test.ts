@@ -1,10 +1,10 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import { ERROR_CODE_NAMES } from '@zkl/state-machine';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SERVER_ERROR_CODES } from '../../../packages/client-sdk/src/base/api/error-code.js';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { SERVER_ERROR_CODES } from '../../../packages/client-sdk/src/base/api/error-code.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 let cluster: Cluster;
 let client: Client;

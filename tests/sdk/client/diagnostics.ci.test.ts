@@ -5,10 +5,10 @@ import type { Client, ClientLogFields } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { freePort } from '../../support/ports.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { Cluster } from '../../support/cluster.ts';
+import { freePort } from '../../support/ports.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -1,7 +1,7 @@
 import { createClient } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { failure } from '../support.js';
+import { Cluster } from '../../support/cluster.ts';
+import { failure } from '../support.ts';
 
 describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   test('earlier values of a znode can be read in full, and one can be restored', async () => {

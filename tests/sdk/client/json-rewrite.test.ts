@@ -5,7 +5,7 @@ import {
   encodeEdit,
   jsonCodec,
   type StandardSchema,
-} from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
+} from '../../../packages/client-sdk/src/client/typed-znode/codec.ts';
 
 /** The text that `update` stores. */
 async function update<T>(schema: StandardSchema<T> | undefined, stored: string, fn: (value: T) => unknown) {

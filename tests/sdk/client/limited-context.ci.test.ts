@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { leaderTerms, runOnce, withLock } from '@zkl/client-sdk';
 import { afterEach, expect, it, vi } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
+import { Cluster } from '../../support/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -4,7 +4,7 @@ import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { Redlock as Redlock4 } from '@zkl/redlock/v4';
 import { describe, expect, it } from 'vitest';
-import { readManifest } from '../../../tools/packages.js';
+import { readManifest } from '../../../tools/packages.ts';
 
 const manifestOf = (name: string) => readManifest(`${import.meta.dirname}/../../../packages/${name}`);
 const { version } = manifestOf('client-sdk');

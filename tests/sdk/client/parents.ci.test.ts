@@ -12,12 +12,12 @@ import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { CreateMode, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fileWith, hashOf, tokenOf, transportOf, type Way } from '../../auth/support.js';
-import { connectTo, detailOf, WAIT_FOR_LEADER } from '../../server/clients.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster, type Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { fileWith, hashOf, tokenOf, transportOf, type Way } from '../../auth/support.ts';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from '../../server/clients.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster, type Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 const POLICY = JSON.stringify({
   callers: Object.fromEntries(['ops', 'app'].map((name) => [name, { token: hashOf(tokenOf(name)) }])),

@@ -4,10 +4,10 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster, startCluster, type Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster, startCluster, type Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 const LONG = { ttlMs: 600_000 };
 

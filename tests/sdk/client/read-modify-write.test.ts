@@ -2,8 +2,8 @@ import { AtomicValue, fencedGet, fencedSet, jsonCodec, liveValue, withLock } fro
 import { startTestCluster } from '@zkl/testing';
 import { afterAll, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { PATIENCE_MS } from '../../support/until.js';
-import { failure } from '../support.js';
+import { PATIENCE_MS } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 const cluster = await startTestCluster({ servers: 1 });
 const client = cluster.client({ timeoutMs: PATIENCE_MS });

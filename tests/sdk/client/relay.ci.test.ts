@@ -3,7 +3,7 @@ import { Relay } from '@zkl/client-sdk/internal/channels';
 import { StatusResponseSchema } from '@zkl/protocol';
 import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
-import { until } from '../../support/until.js';
+import { until } from '../../support/until.ts';
 
 /**
  * Calls Status through the relay. Resolves with the id of the responding server, or with the reason

@@ -2,8 +2,8 @@ import { runInNewContext } from 'node:vm';
 import { createClient, jsonCodec, liveValue, Lock, ServiceDirectory, withLock } from '@zkl/client-sdk';
 import { afterAll, expect, it } from 'vitest';
 import { z } from 'zod';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

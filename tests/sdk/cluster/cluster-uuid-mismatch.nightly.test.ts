@@ -10,9 +10,9 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { connect } from 'node:net';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { failure, replaceData } from '../support.js';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { failure, replaceData } from '../support.ts';
 
 /** Counts the znodes of a cluster with a new client that connects only to that cluster. */
 async function countOf({ endpoints }: Cluster): Promise<number> {

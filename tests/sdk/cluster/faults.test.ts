@@ -7,13 +7,13 @@ import { fencedSet, TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectTo } from '../../server/clients.js';
-import { openSession } from '../../server/stream-client.js';
-import { abandonHandles, Cleanup } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
-import { startProgram, type RunningProgram } from '../start-program.js';
-import { failure, monotonicMs } from '../support.js';
+import { connectTo } from '../../server/clients.ts';
+import { openSession } from '../../server/stream-client.ts';
+import { abandonHandles, Cleanup } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
+import { startProgram, type RunningProgram } from '../start-program.ts';
+import { failure, monotonicMs } from '../support.ts';
 
 /** The session timeout of the programs that the tests kill or pause. */
 const TIMEOUT_MS = 3_000;

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { createClient, isZklError, type Client } from '@zkl/client-sdk';
 import type { ZklServer } from '@zkl/server';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { planCluster, startCluster, startServer } from '../../support/cluster.js';
-import { NEVER_MS, until } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { planCluster, startCluster, startServer } from '../../support/cluster.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
 
 const RECORDED = join(import.meta.dirname, '../../../packages/log-store/testdata/releases/0.1/data');
 

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import type { ZklError } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster } from '../../support/cluster.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster } from '../../support/cluster.ts';
 
 const VALUE = new Uint8Array(5_000);
 const CALLS = 240;

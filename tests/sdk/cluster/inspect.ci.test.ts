@@ -7,8 +7,8 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { hostname } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 const server = { timing: { maxSessionTimeoutMs: NEVER_MS } };
 const ignore = (): undefined => undefined;

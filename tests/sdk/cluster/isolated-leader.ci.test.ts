@@ -1,8 +1,8 @@
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 test('an idle session moves away from a leader that has lost its followers before the session expires', async () => {
   await using cleanup = new Cleanup();

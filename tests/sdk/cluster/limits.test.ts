@@ -1,10 +1,10 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import { type ZklServer } from '@zkl/server';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { eventually, NEVER_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { eventually, NEVER_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 const cleanup = new Cleanup();
 let server: ZklServer;

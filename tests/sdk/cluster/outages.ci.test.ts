@@ -9,10 +9,10 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { describe, expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { freePort } from '../../support/ports.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { Cluster } from '../../support/cluster.ts';
+import { freePort } from '../../support/ports.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 const CALL_MS = 2_000;
 const SESSION_MS = 3_000;

@@ -1,10 +1,10 @@
 import { createClient } from '@zkl/client-sdk';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS } from '../../support/until.js';
-import { NameServer } from './name-server.js';
-import { failure } from '../support.js';
+import { Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
+import { NameServer } from './name-server.ts';
+import { failure } from '../support.ts';
 
 const NAME = '_zkl._tcp.crew.test';
 

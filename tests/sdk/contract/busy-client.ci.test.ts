@@ -3,7 +3,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { Counter, enqueue, Lock, Queue, runOnce, withLock, type Client } from '@zkl/client-sdk';
 import { Redlock } from '@zkl/redlock';
 import { describe, expect, it } from 'vitest';
-import { BACKLOG_TRIPS, inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.js';
+import { BACKLOG_TRIPS, inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.ts';
 
 /** Enough for a free lock, and far less than a backlog. */
 const FEW_TRIPS = 10;

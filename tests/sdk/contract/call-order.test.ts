@@ -2,7 +2,7 @@
 import { Barrier, claim, enqueue, Group, Lock, runOnce, schedule, Schedules } from '@zkl/client-sdk';
 import type { Client, Session } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { inVirtualTime, type Scene } from './virtual-time.js';
+import { inVirtualTime, type Scene } from './virtual-time.ts';
 
 const withSession = (use: (session: Session, client: Client, scene: Scene) => Promise<void>) => (): Promise<void> =>
   inVirtualTime(async (scene) => {

@@ -1,10 +1,10 @@
 /** How a shutdown meets handles, beyond the rules that `returnsHandle` checks for each recipe. */
 import { leaderTerms, Lock, MultiLock, withLock, type Holding } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, NEVER_MS, until } from '../../support/until.js';
-import { Fixture } from './fixture.js';
-import { heldPaths, outcomeOf } from './rules.js';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, NEVER_MS, until } from '../../support/until.ts';
+import { Fixture } from './fixture.ts';
+import { heldPaths, outcomeOf } from './rules.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

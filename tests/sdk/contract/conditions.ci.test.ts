@@ -1,12 +1,12 @@
 /** Every row in a busy client, with a function that fails, and with a parent znode missing. */
 import { claim, Counter, type Client } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { BACKLOG_TRIPS, inVirtualTime, type Scene } from './virtual-time.js';
-import type { Handover } from './handover-rules.js';
-import { HANDOVER_TABLE } from './handover-table.js';
-import { outcomeOf } from './rules.js';
-import { locked } from './table.js';
-import { WRITE_TABLE, type Write } from './write-table.js';
+import { BACKLOG_TRIPS, inVirtualTime, type Scene } from './virtual-time.ts';
+import type { Handover } from './handover-rules.ts';
+import { HANDOVER_TABLE } from './handover-table.ts';
+import { outcomeOf } from './rules.ts';
+import { locked } from './table.ts';
+import { WRITE_TABLE, type Write } from './write-table.ts';
 
 interface Condition {
   readonly isBusy?: boolean;

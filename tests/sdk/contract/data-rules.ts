@@ -2,9 +2,9 @@
 import { TimeoutError, type Client, type Session } from '@zkl/client-sdk';
 import { expect } from 'vitest';
 import { z } from 'zod';
-import { eventually } from '../../support/until.js';
-import type { Fixture } from './fixture.js';
-import { heldPaths, outcomeOf, startBlocked, type Check, type Run } from './rules.js';
+import { eventually } from '../../support/until.ts';
+import type { Fixture } from './fixture.ts';
+import { heldPaths, outcomeOf, startBlocked, type Check, type Run } from './rules.ts';
 
 export const DATA_RULES = ['recreatedZnode', 'untouchedFields', 'onlyContenders', 'failedTry', 'timeoutError'] as const;
 

@@ -13,11 +13,11 @@ import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { Redlock } from '@zkl/redlock';
 import { expect, it } from 'vitest';
-import { pathOf } from '../../../packages/redlock/src/lease-znodes.js';
-import { Random } from '../../../packages/testing/src/virtual-time/random.js';
-import { abandonHandles } from '../../support/cleanup.js';
-import { FaultyLinks } from './faulty-links.js';
-import { inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.js';
+import { pathOf } from '../../../packages/redlock/src/lease-znodes.ts';
+import { Random } from '../../../packages/testing/src/virtual-time/random.ts';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { FaultyLinks } from './faulty-links.ts';
+import { inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.ts';
 
 const STALL_MS_MAX = 6_000;
 /** Shorter than the second for which `close()` waits for the replies to handovers. */

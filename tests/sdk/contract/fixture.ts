@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { createClient, type Client, type ClientLogFields, type NodeClientOptions } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
-import { Cleanup } from '../../support/cleanup.js';
-import { Http2Proxy } from '../../support/http2-proxy.js';
-import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { Http2Proxy } from '../../support/http2-proxy.ts';
+import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
 
 type Line = ClientLogFields & { readonly message: string };
 type Resource = { readonly _destroyed?: boolean; hasRef?(): boolean };

@@ -1,12 +1,12 @@
 import { Lock, withLock } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, NEVER_MS } from '../../support/until.js';
-import { Fixture } from './fixture.js';
-import { connect } from './handover-rules.js';
-import { leased } from './handover-table.js';
-import { nothing, outcomeOf, type Run } from './rules.js';
-import { locked } from './table.js';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, NEVER_MS } from '../../support/until.ts';
+import { Fixture } from './fixture.ts';
+import { connect } from './handover-rules.ts';
+import { leased } from './handover-table.ts';
+import { nothing, outcomeOf, type Run } from './rules.ts';
+import { locked } from './table.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

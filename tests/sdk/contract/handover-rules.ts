@@ -4,9 +4,9 @@
  */
 import type { NodeClientOptions } from '@zkl/client-sdk';
 import { expect } from 'vitest';
-import { eventually, NEVER_MS } from '../../support/until.js';
-import { hasStreams, type Fixture } from './fixture.js';
-import { outcomeOf, type Run } from './rules.js';
+import { eventually, NEVER_MS } from '../../support/until.ts';
+import { hasStreams, type Fixture } from './fixture.ts';
+import { outcomeOf, type Run } from './rules.ts';
 
 /** One way in which a recipe passes work from one client to another. */
 export interface Handover {

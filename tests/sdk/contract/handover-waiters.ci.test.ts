@@ -1,9 +1,9 @@
 /** The scenes of `handover.ci.test.ts` for the recipes whose waiters do not rely on a lock. */
 import { afterAll, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { Fixture } from './fixture.js';
-import { checkHandover, type Handover } from './handover-rules.js';
-import { HANDOVER_TABLE } from './handover-table.js';
+import { Cluster } from '../../support/cluster.ts';
+import { Fixture } from './fixture.ts';
+import { checkHandover, type Handover } from './handover-rules.ts';
+import { HANDOVER_TABLE } from './handover-table.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -1,9 +1,9 @@
 import { withLock } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, NEVER_MS } from '../../support/until.js';
-import { Fixture } from './fixture.js';
-import { connect, letOthersProceed } from './handover-rules.js';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, NEVER_MS } from '../../support/until.ts';
+import { Fixture } from './fixture.ts';
+import { connect, letOthersProceed } from './handover-rules.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -1,9 +1,9 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { afterAll, describe, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { Fixture, hasStreams, TRANSPORTS } from './fixture.js';
-import { checkHandover, CONNECTIONS, SCENES } from './handover-rules.js';
-import { HANDOVER_TABLE } from './handover-table.js';
+import { Cluster } from '../../support/cluster.ts';
+import { Fixture, hasStreams, TRANSPORTS } from './fixture.ts';
+import { checkHandover, CONNECTIONS, SCENES } from './handover-rules.ts';
+import { HANDOVER_TABLE } from './handover-table.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -2,7 +2,7 @@ import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { Client, ScheduledJob, ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
 import { Scheduled, ZklModule } from '@zkl/nestjs';
-import { until } from '../../support/until.js';
+import { until } from '../../support/until.ts';
 
 /** Starts a Nest application with one decorated method, which `call` calls. */
 export async function startNest<A extends unknown[]>(

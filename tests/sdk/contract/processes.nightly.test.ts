@@ -9,9 +9,9 @@ import { sample } from '@zkl/dev-tools/sample';
 import { expect, it } from 'vitest';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, PATIENCE_MS, until } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, PATIENCE_MS, until } from '../../support/until.ts';
 
 const RESTARTS = sample(10, 10, 100);
 

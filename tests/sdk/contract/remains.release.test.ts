@@ -2,9 +2,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { Fixture } from './fixture.js';
-import { WORK_TABLE } from './work-table.js';
+import { Cluster } from '../../support/cluster.ts';
+import { Fixture } from './fixture.ts';
+import { WORK_TABLE } from './work-table.ts';
 
 setFlagsFromString('--expose-gc');
 globalThis.gc = runInNewContext('gc') as typeof gc;

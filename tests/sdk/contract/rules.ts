@@ -1,8 +1,8 @@
 /** The rules that all recipes follow, and their checks for each kind of recipe. */
 import { ZklError, type Client, type Session } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { eventually, until } from '../../support/until.js';
-import { type Fixture } from './fixture.js';
+import { eventually, until } from '../../support/until.ts';
+import { type Fixture } from './fixture.ts';
 
 export const RULES = [
   'shutdown',

@@ -1,12 +1,12 @@
 /** What must not depend on the transport of a client, or on which of its calls finds that out. */
 import { createClient, jsonCodec, liveValue, withLock, ZklError, type Client, type Session } from '@zkl/client-sdk';
 import { afterAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { Http2Proxy } from '../../support/http2-proxy.js';
-import { eventually, PATIENCE_MS, until } from '../../support/until.js';
-import { Fixture, TRANSPORTS } from './fixture.js';
-import { nothing, outcomeOf } from './rules.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { Http2Proxy } from '../../support/http2-proxy.ts';
+import { eventually, PATIENCE_MS, until } from '../../support/until.ts';
+import { Fixture, TRANSPORTS } from './fixture.ts';
+import { nothing, outcomeOf } from './rules.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -2,7 +2,7 @@
 import { claim, enqueue, Group, jsonCodec, Lock, Queue, textCodec } from '@zkl/client-sdk';
 import type { Calls, Client, Codec, Session } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.js';
+import { inVirtualTime, ROUND_TRIP_MS, type Scene } from './virtual-time.ts';
 
 type Validate = (value: unknown) => { value: string } | Promise<{ value: string }>;
 const schemaOf = (validate: Validate) => jsonCodec({ '~standard': { version: 1, vendor: 'test', validate } });

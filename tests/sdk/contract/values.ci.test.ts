@@ -5,9 +5,9 @@ import { startTestCluster, type TestCluster } from '@zkl/testing';
 // The import installs the virtual clock.
 import '@zkl/testing/simulation';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { ancestorsOf } from '../../../packages/client-sdk/src/recipes/internal/ownership/own-znode.js';
-import { withVirtualClock } from './virtual-time.js';
-import { PATH, VALUES_TABLE } from './values-table.js';
+import { ancestorsOf } from '../../../packages/client-sdk/src/recipes/internal/ownership/own-znode.ts';
+import { withVirtualClock } from './virtual-time.ts';
+import { PATH, VALUES_TABLE } from './values-table.ts';
 
 /** The claims of node-cron last an hour, and their ancestors are then deleted one by one. */
 const IDLE_MS = 75 * 60_000;

@@ -3,10 +3,10 @@ import { Counter, createClient, type Client, type Dial, type NodeClientOptions }
 // The import installs the virtual clock.
 import '@zkl/testing/simulation';
 import type { Simulation } from '@zkl/testing/simulation';
-import { perform } from '../../../packages/testing/src/simulation/single-run.js';
-import { Scheduler } from '../../../packages/testing/src/simulation/scheduler.js';
-import { expectProgress } from '../../../packages/testing/src/simulation/infinite-loop-watchdog.js';
-import type { FaultyLinks } from './faulty-links.js';
+import { perform } from '../../../packages/testing/src/simulation/single-run.ts';
+import { Scheduler } from '../../../packages/testing/src/simulation/scheduler.ts';
+import { expectProgress } from '../../../packages/testing/src/simulation/infinite-loop-watchdog.ts';
+import type { FaultyLinks } from './faulty-links.ts';
 
 export const ROUND_TRIP_MS = 20;
 const HANDLERS = 20;

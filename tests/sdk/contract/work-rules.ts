@@ -5,9 +5,9 @@ import { inspect } from 'node:util';
 import { runOnce, withLock, type Client, type Session } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { expect, vi } from 'vitest';
-import { eventually, PATIENCE_MS, until } from '../../support/until.js';
-import { type Fixture } from './fixture.js';
-import { heldPaths, nothing, outcomeOf, type Check } from './rules.js';
+import { eventually, PATIENCE_MS, until } from '../../support/until.ts';
+import { type Fixture } from './fixture.ts';
+import { heldPaths, nothing, outcomeOf, type Check } from './rules.ts';
 
 export const SIGNAL_RULES = ['copiedArgument', 'loggedArgument', 'innerWork'] as const;
 type SignalCells = Readonly<Record<(typeof SIGNAL_RULES)[number], Check | string>>;

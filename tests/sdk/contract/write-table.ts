@@ -4,10 +4,10 @@ import type { Client } from '@zkl/client-sdk';
 import { OnlyOne } from '@zkl/nestjs';
 import { zklCoordinator } from '@zkl/node-cron';
 import { z } from 'zod';
-import { NEVER_MS } from '../../support/until.js';
-import { startNest } from './nest.js';
-import { nothing } from './rules.js';
-import { RARELY, type TABLE } from './table.js';
+import { NEVER_MS } from '../../support/until.ts';
+import { startNest } from './nest.ts';
+import { nothing } from './rules.ts';
+import { RARELY, type TABLE } from './table.ts';
 
 /** Prepares a call. It leaves out every parent znode that the recipe can create. */
 export type Write = (client: Client) => Promise<Call> | Call;

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isZklError, type Client, type liveValue } from '@zkl/client-sdk';
-import { setUp, type Fields, type Scene, type Setup } from './scenes.js';
+import { setUp, type Fields, type Scene, type Setup } from './scenes.ts';
 
 /** A client, and the recipe of the same release. */
 export interface Subject {

@@ -2,9 +2,9 @@ import { liveValue } from '@zkl/client-sdk';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
-import { PATIENCE_MS } from '../../support/until.js';
-import { keepsRule, runScenes } from './run-scene.js';
-import { generateScenes, mayBeRefused } from './scenes.js';
+import { PATIENCE_MS } from '../../support/until.ts';
+import { keepsRule, runScenes } from './run-scene.ts';
+import { generateScenes, mayBeRefused } from './scenes.ts';
 
 it('a generated write reads back as given and destroys nothing unread, or is refused for a reason', async () => {
   await using cluster = await startTestCluster({ servers: 1 });

@@ -4,11 +4,11 @@ import { findDeadlocks, Inspector } from '@zkl/client-sdk/inspect';
 import { withAllHolders } from '@zkl/console/internal';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { readDataFacts } from '../../../packages/client-sdk/src/inspect/read-facts.js';
-import { WaitReports } from '../../../packages/server/src/coordination/inspect/wait-reports.js';
-import { abandonHandles } from '../../support/cleanup.js';
-import { sleep, stopClock } from '../races/stopped-clock.js';
-import { withTimers } from '../timed/timed-test.js';
+import { readDataFacts } from '../../../packages/client-sdk/src/inspect/read-facts.ts';
+import { WaitReports } from '../../../packages/server/src/coordination/inspect/wait-reports.ts';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { sleep, stopClock } from '../races/stopped-clock.ts';
+import { withTimers } from '../timed/timed-test.ts';
 
 /** Long enough for a wait to count, to be reported, and to be seen by a scan. */
 const REPORTED_MS = 17_000;

@@ -1,7 +1,7 @@
 import { LeaderElection, leaderTerms, runOnce, type Client, type Session, type Watch } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { sleep } from '../races/stopped-clock.js';
-import { DENIED, entriesBelow, expire, failTransactions, RETRY_MS, settle, stateOf, useScenes } from './scene.js';
+import { sleep } from '../races/stopped-clock.ts';
+import { DENIED, entriesBelow, expire, failTransactions, RETRY_MS, settle, stateOf, useScenes } from './scene.ts';
 
 const test = useScenes();
 const lead = (session: Session, path: string, data: string) => new LeaderElection(session, path, { data }).lead();

@@ -1,9 +1,9 @@
 /** The sessions, records and claims of the recipes that run a function. */
 import { claim, Lock, onlyOne, runOnce, withLock, ZklError } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.js';
-import { sleep } from '../races/stopped-clock.js';
-import { BUSY, DENIED, entriesBelow, settle, stateOf, useScenes } from './scene.js';
+import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.ts';
+import { sleep } from '../races/stopped-clock.ts';
+import { BUSY, DENIED, entriesBelow, settle, stateOf, useScenes } from './scene.ts';
 
 const test = useScenes();
 

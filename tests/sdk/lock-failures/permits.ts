@@ -1,7 +1,7 @@
 /** What the tests of semaphores share. */
 import { Semaphore, type Client, type Permits, type Session } from '@zkl/client-sdk';
 import { vi } from 'vitest';
-import { stateOf } from './scene.js';
+import { stateOf } from './scene.ts';
 
 export const TRY = { ifAvailable: true };
 export const nothing = (): void => undefined;

@@ -2,8 +2,8 @@
 import * as zkl from '@zkl/client-sdk';
 import type { Client, Session, Watch } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { sleep } from '../races/stopped-clock.js';
-import { BUSY, DENIED, entriesBelow, expire, failTransactions, settle, stateOf, useScenes } from './scene.js';
+import { sleep } from '../races/stopped-clock.ts';
+import { BUSY, DENIED, entriesBelow, expire, failTransactions, settle, stateOf, useScenes } from './scene.ts';
 
 type Options = { readonly signal?: AbortSignal };
 /** Acquires, calls `fn`, and releases. */

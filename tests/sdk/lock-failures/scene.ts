@@ -5,12 +5,12 @@
 import { ZklError, type Client, type ClientOptions, type Session } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, it, vi } from 'vitest';
-import { abandonHandles } from '../../support/cleanup.js';
-import { onSession } from '../../../packages/testing/src/fault-injecting-client.js';
-import { resultOf } from '../races/race.js';
-import { Rival, SESSION_TIMEOUT_MS } from '../races/rival.js';
-import { sleep, stopClock } from '../races/stopped-clock.js';
-import { withTimers } from '../timed/timed-test.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { onSession } from '../../../packages/testing/src/fault-injecting-client.ts';
+import { resultOf } from '../races/race.ts';
+import { Rival, SESSION_TIMEOUT_MS } from '../races/rival.ts';
+import { sleep, stopClock } from '../races/stopped-clock.ts';
+import { withTimers } from '../timed/timed-test.ts';
 
 export const DENIED = new ZklError({ code: 'NO_AUTH', message: 'Denied', outcome: 'rejected' });
 export const BUSY = new ZklError({ code: 'THROTTLED', message: 'Busy', outcome: 'rejected', retryable: true });

@@ -9,7 +9,7 @@ import {
 } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { describe, expect, vi } from 'vitest';
-import { sleep } from '../races/stopped-clock.js';
+import { sleep } from '../races/stopped-clock.ts';
 import {
   acquire,
   addDead,
@@ -23,8 +23,8 @@ import {
   through,
   times,
   TRY,
-} from './permits.js';
-import { expire, RETRY_MS, settle, stateOf, useScenes } from './scene.js';
+} from './permits.ts';
+import { expire, RETRY_MS, settle, stateOf, useScenes } from './scene.ts';
 
 const test = useScenes();
 

@@ -1,7 +1,7 @@
 import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
-import { abandonHandles } from '../../support/cleanup.js';
-import { readsForRelease } from './release-cost.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { readsForRelease } from './release-cost.ts';
 
 const TIMEOUT_MS = 3_600_000;
 

@@ -1,8 +1,8 @@
 /** The rules of a semaphore, and what each of its steps does when something intervenes. */
 import { Lock, MultiLock, withLock, withPermit, ZklError, type Session, type Watch } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { Contender } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
-import { sleep } from '../races/stopped-clock.js';
+import { Contender } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.ts';
+import { sleep } from '../races/stopped-clock.ts';
 import {
   acquire,
   addDead,
@@ -16,9 +16,9 @@ import {
   through,
   times,
   TRY,
-} from './permits.js';
-import { readsForRelease } from './release-cost.js';
-import { DENIED, denyMultiRead, expire, failTransactions, settle, stateOf, useScenes } from './scene.js';
+} from './permits.ts';
+import { readsForRelease } from './release-cost.ts';
+import { DENIED, denyMultiRead, expire, failTransactions, settle, stateOf, useScenes } from './scene.ts';
 
 const test = useScenes();
 

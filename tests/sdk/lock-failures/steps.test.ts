@@ -16,7 +16,7 @@ import {
   type Session,
 } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { sleep } from '../races/stopped-clock.js';
+import { sleep } from '../races/stopped-clock.ts';
 import {
   BUSY,
   DENIED,
@@ -28,7 +28,7 @@ import {
   settle,
   stateOf,
   useScenes,
-} from './scene.js';
+} from './scene.ts';
 
 const test = useScenes();
 

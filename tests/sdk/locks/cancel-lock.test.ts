@@ -16,9 +16,9 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { abandonHandles, Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { abandonHandles, Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 const cleanup = new Cleanup();
 let client: Client;

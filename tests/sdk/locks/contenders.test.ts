@@ -3,8 +3,8 @@ import { startTestCluster } from '@zkl/testing';
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseEntryName } from '@zkl/wire/internal';
-import { EntriesAhead } from '../../../packages/client-sdk/src/recipes/lock-queue/entries-ahead.js';
-import { PATIENCE_MS } from '../../support/until.js';
+import { EntriesAhead } from '../../../packages/client-sdk/src/recipes/lock-queue/entries-ahead.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
 
 const cluster = await startTestCluster({ servers: 1 });
 const client = cluster.client({ timeoutMs: PATIENCE_MS });

@@ -13,9 +13,9 @@ import {
   type Client,
 } from '@zkl/client-sdk';
 import { afterAll, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { NEVER_MS, PATIENCE_MS } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { NEVER_MS, PATIENCE_MS } from '../../support/until.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

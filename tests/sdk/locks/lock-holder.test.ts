@@ -6,10 +6,10 @@ import { lockHolder, type Client } from '@zkl/client-sdk';
 import { LockService } from '@zkl/protocol';
 import { startTestCluster } from '@zkl/testing';
 import { afterAll, describe, expect, it } from 'vitest';
-import { startGuarded, tokenOf, transportOf } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster } from '../../support/cluster.js';
-import { NEVER_MS, until } from '../../support/until.js';
+import { startGuarded, tokenOf, transportOf } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster } from '../../support/cluster.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
 
 const cleanup = new Cleanup();
 const cluster = await startCluster(cleanup, 1);

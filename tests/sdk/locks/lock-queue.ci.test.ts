@@ -6,9 +6,9 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { setTimeout as delay } from 'node:timers/promises';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { abandonHandles } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { NEVER_MS, until } from '../../support/until.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
 
 let cluster: Cluster;
 let client: Client;

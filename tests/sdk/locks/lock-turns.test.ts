@@ -7,9 +7,9 @@ import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { sample } from '@zkl/dev-tools/sample';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { abandonHandles, Cleanup } from '../../support/cleanup.js';
-import { Cluster, startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { abandonHandles, Cleanup } from '../../support/cleanup.ts';
+import { Cluster, startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 let cluster: Cluster;
 let client: Client;

@@ -10,7 +10,7 @@ import { Queue } from '@zkl/client-sdk/recipes/queue';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PATIENCE_MS } from '../../support/until.js';
+import { PATIENCE_MS } from '../../support/until.ts';
 
 let cluster: TestCluster;
 let client: Client;

@@ -11,10 +11,10 @@ import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { abandonHandles } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 let cluster: Cluster;
 let client: Client;

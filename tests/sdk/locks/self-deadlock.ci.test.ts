@@ -12,11 +12,11 @@ import {
   type Session,
 } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { abandonHandles } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { RARELY } from '../../support/stored-job.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { Fixture } from '../contract/fixture.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RARELY } from '../../support/stored-job.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { Fixture } from '../contract/fixture.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -1,8 +1,8 @@
 import { createClient } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { startProgram } from '../start-program.js';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { startProgram } from '../start-program.ts';
 
 it('two instances go on while the session of a killed third one lasts', { tags: 'signals' }, async () => {
   await using cluster = await Cluster.start(1);

@@ -9,7 +9,7 @@ import { createClient, isZklError } from '@zkl/client-sdk';
 import { fencedSet } from '@zkl/client-sdk/recipes/fencing';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock, type Held } from '@zkl/client-sdk/recipes/with-lock';
-import { monotonicMs } from '../support.js';
+import { monotonicMs } from '../support.ts';
 
 /** The interval at which to check whether the session's lifetime was extended. */
 const LOOK_MS = 10;

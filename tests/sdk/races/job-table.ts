@@ -1,8 +1,8 @@
 /** Races for the record of a scheduled job, between its instances and the operator's commands. */
 import { schedule, Schedules, type Client, type ScheduledJob } from '@zkl/client-sdk';
-import { RARELY, storeJob } from '../../support/stored-job.js';
-import { findEphemeral } from './owner-table.js';
-import { resultOf, type Race, type Setup } from './race.js';
+import { RARELY, storeJob } from '../../support/stored-job.ts';
+import { findEphemeral } from './owner-table.ts';
+import { resultOf, type Race, type Setup } from './race.ts';
 
 const [EARLIER, LATER] = [new Date('2024-01-01'), new Date('2024-01-02')];
 const FAILURES = [EARLIER, LATER].map((time) => ({ scheduledAt: time.getTime(), attempts: 1, outcome: 'failed' }));

@@ -13,8 +13,8 @@ import {
   type Client,
   type Session,
 } from '@zkl/client-sdk';
-import { resultOf, type Race } from './race.js';
-import { sleep } from './stopped-clock.js';
+import { resultOf, type Race } from './race.ts';
+import { sleep } from './stopped-clock.ts';
 
 const ONE_WINNER = ['true | false', 'false | true'];
 const KEEP_MS = 10;

@@ -2,9 +2,9 @@
 import { isZklError, type Client, type Session } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { Random } from '@zkl/testing/virtual-time';
-import { abandonHandles } from '../../support/cleanup.js';
-import { Rival, SESSION_TIMEOUT_MS } from './rival.js';
-import { advance, untilIdle, withClock } from './stopped-clock.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { Rival, SESSION_TIMEOUT_MS } from './rival.ts';
+import { advance, untilIdle, withClock } from './stopped-clock.ts';
 
 const SIDES = ['a', 'b'] as const;
 type Side = (typeof SIDES)[number];

@@ -1,11 +1,11 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { JOB_RACES } from './job-table.js';
-import { OWNER_RACES } from './owner-table.js';
-import { explore, startHarness, type Harness } from './race.js';
-import { stopClock, withClock } from './stopped-clock.js';
-import { VALUE_RACES } from './value-table.js';
+import { JOB_RACES } from './job-table.ts';
+import { OWNER_RACES } from './owner-table.ts';
+import { explore, startHarness, type Harness } from './race.ts';
+import { stopClock, withClock } from './stopped-clock.ts';
+import { VALUE_RACES } from './value-table.ts';
 
 const SAMPLE_SIZE = sample(0, 5, 20);
 

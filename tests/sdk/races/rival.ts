@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { createClient, withLock, type Client, type ClientOptions, type Session } from '@zkl/client-sdk';
 import type { TestCluster } from '@zkl/testing';
-import { NEVER_MS } from '../../support/until.js';
+import { NEVER_MS } from '../../support/until.ts';
 
 /** So long that no heartbeat takes a turn. */
 export const SESSION_TIMEOUT_MS = 3_600_000;

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { vi } from 'vitest';
-import { PATIENCE_MS } from '../../support/until.js';
+import { PATIENCE_MS } from '../../support/until.ts';
 
 const TICK_MS = 5;
 const ITERATIONS_MAX = 10_000;

@@ -1,7 +1,7 @@
 /** Races for the data of one znode. The outcomes are those of the calls in each serial order. */
 import { AtomicValue, Counter, fencedGet, fencedSet, jsonCodec, type Client } from '@zkl/client-sdk';
 import { z } from 'zod';
-import type { Race } from './race.js';
+import type { Race } from './race.ts';
 
 const NUMBER = jsonCodec<number>();
 const PAIR = z.object({ x: z.number(), y: z.number() });

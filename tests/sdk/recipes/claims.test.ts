@@ -6,7 +6,7 @@ import { CronJob } from 'cron';
 import { Cron } from 'croner';
 import { scheduleJob } from 'node-schedule';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
+import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
 
 let cluster: TestCluster;
 let clients: Client[];

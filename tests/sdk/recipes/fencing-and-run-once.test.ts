@@ -1,10 +1,10 @@
 import { createClient, fencedGet, fencedSet, liveValue, onlyOne, runOnce, withLock } from '@zkl/client-sdk';
 import type { StandardSchema, ZklError } from '@zkl/client-sdk';
 import { afterAll, describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { Cluster, startServer } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { Cluster, startServer } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 const cluster = await Cluster.start(1);
 const client = createClient({ endpoints: cluster.endpoints, timeoutMs: PATIENCE_MS });

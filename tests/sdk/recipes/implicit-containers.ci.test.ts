@@ -4,7 +4,7 @@ import { TestCluster } from '@zkl/testing';
 // The import installs the virtual clock.
 import '@zkl/testing/simulation';
 import { expect, it } from 'vitest';
-import { withVirtualClock } from '../contract/virtual-time.js';
+import { withVirtualClock } from '../contract/virtual-time.ts';
 
 it.each<[string, (client: Client) => Promise<unknown>]>([
   ['a lock', (client) => withLock(client, '/a/b', () => undefined)],

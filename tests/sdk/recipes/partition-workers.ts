@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Client } from '@zkl/client-sdk';
 import { withPartitions, type OwnedPartition, type PartitionsOptions } from '@zkl/client-sdk/recipes/partitions';
 import { expect } from 'vitest';
-import { PATIENCE_MS, until } from '../../support/until.js';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 type Partition = number | string;
 export type Owned = OwnedPartition<Partition>;

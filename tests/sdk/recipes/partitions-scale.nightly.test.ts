@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { TestWorkers } from './partition-workers.js';
+import { Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { TestWorkers } from './partition-workers.ts';
 
 it('rebalancing 1,000 partitions over 50 workers writes only for the partitions that move', async () => {
   await using cluster = await Cluster.start(3, { timing: { emptyContainerMs: 3_600_000, electionTimeoutMs: 5_000 } });

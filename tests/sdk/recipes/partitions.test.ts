@@ -4,11 +4,11 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
-import { expectWarning } from '../../support/warnings.js';
-import { TestWorkers, untilRevoked, type Owned, type TestWorker } from './partition-workers.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
+import { expectWarning } from '../../support/warnings.ts';
+import { TestWorkers, untilRevoked, type Owned, type TestWorker } from './partition-workers.ts';
 
 let cluster: Cluster;
 let client: Client;

@@ -1,7 +1,7 @@
 import * as zkl from '@zkl/client-sdk';
 import { Redlock } from '@zkl/redlock';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
+import { Cluster } from '../../support/cluster.ts';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());

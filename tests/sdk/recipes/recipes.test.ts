@@ -16,10 +16,10 @@ import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { connect, type Socket } from 'node:net';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { abandonHandles } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 let cluster: Cluster;
 let client: Client;

@@ -1,8 +1,8 @@
 /** Compares expressions with `cron`, the package that computes the times of `@nestjs/schedule`. */
 import { CronTime } from 'cron';
 import { expect, it } from 'vitest';
-import { rejectAmbiguity } from '../../../packages/client-sdk/src/recipes/schedule/cron/reject-ambiguous-expressions.js';
-import { Timetable } from '../../../packages/client-sdk/src/recipes/schedule/cron/timetable.js';
+import { rejectAmbiguity } from '../../../packages/client-sdk/src/recipes/schedule/cron/reject-ambiguous-expressions.ts';
+import { Timetable } from '../../../packages/client-sdk/src/recipes/schedule/cron/timetable.ts';
 
 const START_MS = Date.parse('2020-01-25T07:20Z');
 const DAYS = ['*', '1', '31', '1-31', '1-30', '1-15,16-31', '*/1', '*/2', '1/1', '2/3', '*,5', '5,*'];

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { checkJobDefinition, jsonCodec, scheduleEach, Schedules, withLock, type JobDefinition } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { readJob } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { Fixture } from '../contract/fixture.js';
+import { readJob } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { Fixture } from '../contract/fixture.ts';
 
 const cron = '0 0 29 2 *';
 const path = '/schedules/tenants';

@@ -7,11 +7,11 @@ import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { Random } from '@zkl/testing/virtual-time';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { JobLedger, type JobCall } from '../../support/job-ledger.js';
-import { eventually, until } from '../../support/until.js';
-import { isInHistory, PREVIOUS_RELEASE, ReleaseSource } from '../../upgrade/release-source.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { JobLedger, type JobCall } from '../../support/job-ledger.ts';
+import { eventually, until } from '../../support/until.ts';
+import { isInHistory, PREVIOUS_RELEASE, ReleaseSource } from '../../upgrade/release-source.ts';
 
 const FAULTS = 50;
 

@@ -7,9 +7,9 @@ import { fileURLToPath } from 'node:url';
 import { Schedules, type JobStatus } from '@zkl/client-sdk';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, PATIENCE_MS, until } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, PATIENCE_MS, until } from '../../support/until.ts';
 
 const NAMES = Array.from({ length: 1_000 }, (_, index) => String(index));
 const BUSY = NAMES.slice(0, 20);

@@ -1,10 +1,10 @@
 import { startTestCluster } from '@zkl/testing';
 import { afterAll, expect, it } from 'vitest';
-import { untilFirst } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.js';
-import { newRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.js';
-import { PAUSED, RUNNERS_ZNODE } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.js';
-import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job-store.js';
-import { PATIENCE_MS } from '../../support/until.js';
+import { untilFirst } from '../../../packages/client-sdk/src/recipes/lock-queue/contender.ts';
+import { newRecord } from '../../../packages/client-sdk/src/recipes/schedule/record/job-record.ts';
+import { PAUSED, RUNNERS_ZNODE } from '../../../packages/client-sdk/src/recipes/schedule/record/job-znodes.ts';
+import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job-store.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
 
 const RECORD = newRecord({ cron: '* * * * *', timeZone: 'UTC' });
 const STARTED = { ...RECORD, current: { scheduledAt: 1, attempts: 1, startedAt: 2, instance: 'own' } };

@@ -1,8 +1,8 @@
 import { scheduleEach, Schedules } from '@zkl/client-sdk';
 import { afterAll, expect, it, vi } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { Fixture } from '../contract/fixture.js';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { Fixture } from '../contract/fixture.ts';
 
 const WATCHES_MAX = 6;
 const cluster = await Cluster.start(1, { limits: { watchesPerStreamMax: WATCHES_MAX } });

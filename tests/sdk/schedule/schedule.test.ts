@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { schedule, Schedules, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { NEVER_MS, until } from '../../support/until.js';
-import { Fixture } from '../contract/fixture.js';
+import { Cluster } from '../../support/cluster.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
+import { Fixture } from '../contract/fixture.ts';
 
 const RARELY = '0 0 29 2 *';
 const cluster = await Cluster.start(1);

@@ -2,10 +2,10 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { abandonHandles } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, PATIENCE_MS, until } from '../../support/until.js';
-import { startProgram } from '../start-program.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, PATIENCE_MS, until } from '../../support/until.ts';
+import { startProgram } from '../start-program.ts';
 
 /** The timeout of every session here. It is longer than any wait, so no test can pass by expiry. */
 const TIMEOUT_MS = 2 * PATIENCE_MS;

@@ -14,12 +14,12 @@ import {
 } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { SteadyClock } from '../../../packages/client-sdk/src/client/session/sleep-aware-clock.js';
-import { Leaderships } from '../../../packages/nestjs/src/leaderships.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { eventually, NEVER_MS, until } from '../../support/until.js';
-import { startProgram } from '../start-program.js';
+import { SteadyClock } from '../../../packages/client-sdk/src/client/session/sleep-aware-clock.ts';
+import { Leaderships } from '../../../packages/nestjs/src/leaderships.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { eventually, NEVER_MS, until } from '../../support/until.ts';
+import { startProgram } from '../start-program.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

@@ -3,11 +3,11 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { newAuthority, pemsOf } from '../../tls/support.js';
-import { startProgram } from '../start-program.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { newAuthority, pemsOf } from '../../tls/support.ts';
+import { startProgram } from '../start-program.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

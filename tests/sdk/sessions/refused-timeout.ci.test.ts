@@ -1,8 +1,8 @@
 import { createClient, schedule } from '@zkl/client-sdk';
 import { afterAll, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { startProgram } from '../start-program.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { startProgram } from '../start-program.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

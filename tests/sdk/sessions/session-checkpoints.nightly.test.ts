@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 const TIMEOUT_MS = 3_000;
 

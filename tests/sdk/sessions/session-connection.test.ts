@@ -2,10 +2,10 @@ import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { acquireLease, createClient, withLock, type Client, type NodeClientOptions } from '@zkl/client-sdk';
 import { afterAll, expect, it } from 'vitest';
-import { IDLE_DELAYS } from '../../../packages/client-sdk/src/engine/cluster/server-connection.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
+import { IDLE_DELAYS } from '../../../packages/client-sdk/src/engine/cluster/server-connection.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

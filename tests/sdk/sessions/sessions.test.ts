@@ -2,9 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, type Client, type SessionState } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 let cluster: Cluster;
 let client: Client;

@@ -1,8 +1,8 @@
 /** A call that fails, or a recipe that ends, leaves no znode behind. */
 import { DoubleBarrier, Lock, withLock, withPartitions, ZklError, type Session } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.js';
-import { refuseCommits, settle, sleep, timedTests } from './timed-test.js';
+import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.ts';
+import { refuseCommits, settle, sleep, timedTests } from './timed-test.ts';
 
 const it = timedTests();
 const SOON = { timeoutMs: 100 };

@@ -1,6 +1,6 @@
 import { Barrier, DoubleBarrier, Group, withLock, type Client, type Session, type ZklError } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
+import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.ts';
 
 const it = timedTests(SHORT_HISTORY);
 const participant = async (client: Client, size = 2) => new DoubleBarrier(await client.session(), '/round', size);

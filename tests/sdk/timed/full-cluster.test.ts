@@ -1,6 +1,6 @@
 import { enqueue, Queue, runOnce, type Client } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { settle, timedTests } from './timed-test.js';
+import { settle, timedTests } from './timed-test.ts';
 
 const it = timedTests({ limits: { dataBytesMax: 1 << 20 } });
 const KEEP = { keepMs: 60_000 };

@@ -3,8 +3,8 @@ import * as zkl from '@zkl/client-sdk';
 import type { Client, ScheduledJob } from '@zkl/client-sdk';
 import { Redlock } from '@zkl/redlock';
 import { describe, expect, vi } from 'vitest';
-import { RARELY } from '../../support/stored-job.js';
-import { isPending, settle, sleep, timedTests } from './timed-test.js';
+import { RARELY } from '../../support/stored-job.ts';
+import { isPending, settle, sleep, timedTests } from './timed-test.ts';
 
 const GRACE = { graceMs: 20_000 };
 const CLOSED = { code: 'CLIENT_CLOSED' };

@@ -8,7 +8,7 @@ import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { Random } from '@zkl/testing/virtual-time';
 import { describe, expect, vi } from 'vitest';
-import { type Clients, overflowHistory, refusal, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
+import { type Clients, overflowHistory, refusal, SHORT_HISTORY, sleep, timedTests } from './timed-test.ts';
 
 /** The poll reads the change history only if it has more than 128 locks. */
 const FIRST_COUNT = 145;

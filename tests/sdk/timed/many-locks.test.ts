@@ -2,8 +2,8 @@ import { withLock, type NodeClientOptions } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { startTestCluster } from '@zkl/testing';
 import { describe, expect, it as plainIt, vi } from 'vitest';
-import { ZklWatch } from '../../../packages/client-sdk/src/client/watch/zkl-watch.js';
-import { hashSynchronously, stopClock } from '../races/stopped-clock.js';
+import { ZklWatch } from '../../../packages/client-sdk/src/client/watch/zkl-watch.ts';
+import { hashSynchronously, stopClock } from '../races/stopped-clock.ts';
 import {
   Clients,
   overflowHistory,
@@ -13,7 +13,7 @@ import {
   sleep,
   timedTests,
   withTimers,
-} from './timed-test.js';
+} from './timed-test.ts';
 
 const WATCHES_MAX = 4;
 /** Beyond the limit, these locks need two multi-reads. */

@@ -2,7 +2,7 @@ import { Group, PersistentEphemeral, ServiceDirectory } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import type { Member } from '@zkl/client-sdk/recipes/group';
 import { z } from 'zod';
-import { isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.js';
+import { isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.ts';
 
 const it = timedTests();
 

@@ -1,7 +1,7 @@
 import { withPartitions } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { TestWorkers, untilRevoked, type Owned } from '../recipes/partition-workers.js';
-import { isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.js';
+import { TestWorkers, untilRevoked, type Owned } from '../recipes/partition-workers.ts';
+import { isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.ts';
 
 const it = timedTests();
 const WORKERS = '/group/workers';

@@ -7,7 +7,7 @@ import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { Random } from '@zkl/testing/virtual-time';
 import { expect } from 'vitest';
-import { type Clients, sleep, timedTests } from './timed-test.js';
+import { type Clients, sleep, timedTests } from './timed-test.ts';
 
 const PHASES = 10;
 /** Long enough for a client to reconnect. */

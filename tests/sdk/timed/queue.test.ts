@@ -1,6 +1,6 @@
 import { enqueue, Queue, type Client, type Session } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
+import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.ts';
 
 const it = timedTests(SHORT_HISTORY);
 

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { schedule, scheduleEach, Schedules, TimeoutError } from '@zkl/client-sdk';
 import type { Client, ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
 import { describe, expect, vi } from 'vitest';
-import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job-store.js';
-import { RARELY, storeJob } from '../../support/stored-job.js';
-import { isPending, refusal, settle, sleep, timedTests } from './timed-test.js';
+import { FencedJob } from '../../../packages/client-sdk/src/recipes/schedule/runner/fenced-job-store.ts';
+import { RARELY, storeJob } from '../../support/stored-job.ts';
+import { isPending, refusal, settle, sleep, timedTests } from './timed-test.ts';
 
 const PATH = '/schedules/job';
 const CANCELLED = { outcome: 'failed', isCancelled: true };

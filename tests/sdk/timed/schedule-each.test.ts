@@ -1,7 +1,7 @@
 import { schedule, scheduleEach, Schedules, type Client, type NamedRun } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { RARELY } from '../../support/stored-job.js';
-import { delayNextSession, isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.js';
+import { RARELY } from '../../support/stored-job.ts';
+import { delayNextSession, isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.ts';
 
 const it = timedTests();
 const FOLDER = '/schedules/tenants';

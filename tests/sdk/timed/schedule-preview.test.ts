@@ -4,7 +4,7 @@ import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { Random } from '@zkl/testing/virtual-time';
 import { expect, vi } from 'vitest';
-import { settle, timedTests } from './timed-test.js';
+import { settle, timedTests } from './timed-test.ts';
 
 const HOUR_MS = 3_600_000;
 const COUNT = 8;

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { schedule, Schedules, type Client, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk';
 import { describe, expect, onTestFinished, vi } from 'vitest';
-import { RARELY } from '../../support/stored-job.js';
-import { delayNextSession, isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.js';
+import { RARELY } from '../../support/stored-job.ts';
+import { delayNextSession, isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.ts';
 
 const PATH = '/schedules/job';
 const HOUR_MS = 3_600_000;

@@ -1,7 +1,7 @@
 import { schedule, scheduleEach, Schedules } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { RARELY, storeJob } from '../../support/stored-job.js';
-import { refusal, timedTests } from './timed-test.js';
+import { RARELY, storeJob } from '../../support/stored-job.ts';
+import { refusal, timedTests } from './timed-test.ts';
 
 const it = timedTests();
 

@@ -5,10 +5,10 @@
 import type { Client, ClientLogFields, NodeClientOptions, Session, ZklError } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster, type TestClusterOptions } from '@zkl/testing';
 import { afterAll, beforeAll, it, vi, type TestOptions } from 'vitest';
-import { abandonHandles } from '../../support/cleanup.js';
-import { makeError } from '../../../packages/client-sdk/src/base/api/zkl-error.js';
-import { onSession } from '../../../packages/testing/src/fault-injecting-client.js';
-import { hashSynchronously, sleep, stopClock, untilIdle } from '../races/stopped-clock.js';
+import { abandonHandles } from '../../support/cleanup.ts';
+import { makeError } from '../../../packages/client-sdk/src/base/api/zkl-error.ts';
+import { onSession } from '../../../packages/testing/src/fault-injecting-client.ts';
+import { hashSynchronously, sleep, stopClock, untilIdle } from '../races/stopped-clock.ts';
 
 export { sleep };
 

@@ -2,7 +2,7 @@
 import * as sdk from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { expect, vi } from 'vitest';
-import { timedTests } from './timed-test.js';
+import { timedTests } from './timed-test.ts';
 
 const it = timedTests();
 const UNSET = undefined as never;

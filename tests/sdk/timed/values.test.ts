@@ -1,7 +1,7 @@
 import { AtomicValue, Counter, liveValue, type ZklError } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { z } from 'zod';
-import { isPending, refusal, settle, sleep, timedTests } from './timed-test.js';
+import { isPending, refusal, settle, sleep, timedTests } from './timed-test.ts';
 
 const it = timedTests();
 const NUMBER = { schema: z.number(), default: 0 };

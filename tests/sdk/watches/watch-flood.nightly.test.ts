@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 it('an unread watch buffers only a part of a flood, on a stream and on requests', async () => {
   await using cluster = await Cluster.start(1, { limits: { historyBytesMax: 32 << 20 } });

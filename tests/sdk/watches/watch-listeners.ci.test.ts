@@ -1,8 +1,8 @@
 import { createClient, type Client, type WatchEvent } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { Cluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 /** Returns the data of a watch event as text. */
 function textOf(event: WatchEvent): string {

@@ -9,11 +9,11 @@ import {
 } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { IDLE_DELAYS } from '../../../packages/client-sdk/src/engine/cluster/server-connection.js';
-import { Cluster } from '../../support/cluster.js';
-import { freePort } from '../../support/ports.js';
-import { NEVER_MS, until } from '../../support/until.js';
-import { failure } from '../support.js';
+import { IDLE_DELAYS } from '../../../packages/client-sdk/src/engine/cluster/server-connection.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { freePort } from '../../support/ports.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
+import { failure } from '../support.ts';
 
 /** Returns the data of a watch event as text. */
 function textOf(event: WatchEvent): string {

@@ -1,8 +1,8 @@
 import { createClient, isZklError } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { sequenceOf } from '../support.js';
+import { Cluster } from '../../support/cluster.ts';
+import { sequenceOf } from '../support.ts';
 
 it('a write whose responses are lost is applied once', async () => {
   await using cluster = await Cluster.start(1);

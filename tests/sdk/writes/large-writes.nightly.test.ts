@@ -1,6 +1,6 @@
 import { createClient } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
+import { Cluster } from '../../support/cluster.ts';
 
 const MIB = 1_048_576;
 const CLIENTS = 8;

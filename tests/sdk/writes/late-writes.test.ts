@@ -1,8 +1,8 @@
 import { acquireLease, createClient, Lock, releaseLease, withLock, type Client } from '@zkl/client-sdk';
 import { afterAll, describe, expect, it } from 'vitest';
-import { abandonHandles, Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { startLateWriter } from '../../support/late-write.js';
+import { abandonHandles, Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { startLateWriter } from '../../support/late-write.ts';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());

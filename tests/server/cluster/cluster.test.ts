@@ -1,7 +1,7 @@
-import { Cleanup } from '../../support/cleanup.js';
-import { type Cluster, startCluster } from '../../support/cluster.js';
-import { NEVER_MS, until } from '../../support/until.js';
-import { connectTo, detailOf, WAIT_FOR_LEADER } from '../clients.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { type Cluster, startCluster } from '../../support/cluster.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from '../clients.ts';
 import { Code, ConnectError, createClient, type Client } from '@connectrpc/connect';
 import { ClusterService, Consistency, Outcome, RegisterService, ZnodeService } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';

@@ -7,11 +7,11 @@ import { build, type Plugin } from 'esbuild';
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { plant } from '../../../tools/planted/plant.mjs';
 import { PROGRAM_BUILD } from '@zkl/dev-tools/fresh-program';
-import { startTrialCluster } from '../../robustness/faults/trial-cluster.js';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { until } from '../../support/until.js';
+import { startTrialCluster } from '../../robustness/faults/trial-cluster.ts';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { until } from '../../support/until.ts';
 
 const FAILURE = 'consensus assertion failed (a leader commits what a quorum has stored)';
 const BUG_IS_ACTIVE = 'the planted bug is active';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { until } from '../../support/until.ts';
 
 it('three server processes lose no write and apply none twice when the leader gets SIGKILL', async () => {
   await using cleanup = new Cleanup();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { endOf } from '../../support/server-process.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { endOf } from '../../support/server-process.ts';
 
 it('a server that cannot handle a value limit raised while it was down exits and names the option it needs', async () => {
   await using cleanup = new Cleanup();

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { Cluster, planCluster } from '../../support/cluster.js';
-import { membersOf } from '../../support/ports.js';
-import { until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { Cluster, planCluster } from '../../support/cluster.ts';
+import { membersOf } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
 
 const peerSecret = 'the secret of these servers';
 

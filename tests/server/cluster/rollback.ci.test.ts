@@ -9,10 +9,10 @@ import {
   ZnodeService,
 } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { connectTo, detailOf } from '../clients.js';
-import { openSession } from '../stream-client.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { connectTo, detailOf } from '../clients.ts';
+import { openSession } from '../stream-client.ts';
 
 it('after the cluster has lost writes, the server responds to each call that names a lost zxid, and other calls are unaffected', async () => {
   await using cleanup = new Cleanup();

@@ -2,12 +2,12 @@
 import { createClient } from '@connectrpc/connect';
 import * as p from '@zkl/protocol';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { tryConnect } from '../../zookeeper/harness.js';
-import { connectTo, detailOf, WAIT_FOR_LEADER } from '../clients.js';
-import { StreamClient } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { tryConnect } from '../../zookeeper/harness.ts';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from '../clients.ts';
+import { StreamClient } from '../stream-client.ts';
 
 const LOCAL = { consistency: 'local', timeoutMs: 120_000 } as const;
 const LOCAL_READ = { path: '/config', read: { consistency: p.Consistency.LOCAL } };

@@ -1,11 +1,11 @@
 import { Code, createClient } from '@connectrpc/connect';
 import { WatchScope, WatchService } from '@zkl/protocol';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster } from '../../support/cluster.js';
-import { PeerLinks } from '../../support/peer-links.js';
-import { until } from '../../support/until.js';
-import { connectTo } from '../clients.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster } from '../../support/cluster.ts';
+import { PeerLinks } from '../../support/peer-links.ts';
+import { until } from '../../support/until.ts';
+import { connectTo } from '../clients.ts';
 
 async function start(cleanup: Cleanup) {
   const cluster = await planCluster(cleanup, 3, { timing: { leaderGraceMs: 200 } });

@@ -3,11 +3,11 @@ import { systemClock } from '@zkl/consensus';
 import { CreateMode, Relation, SessionService, ZnodeService } from '@zkl/protocol';
 import { type ServerDependencies } from '@zkl/server/testing';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster, startCluster, startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { connectTo, detailOf, WAIT_FOR_LEADER } from '../clients.js';
-import { openSession } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster, startCluster, startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from '../clients.ts';
+import { openSession } from '../stream-client.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

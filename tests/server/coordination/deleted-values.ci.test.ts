@@ -1,9 +1,9 @@
 // The cleanup of containers warns about a user's value, and about nothing that the recipes store.
 import { leaderTerms, Lock, withPartitions } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 it('below feature level 8, the leader logs a deleted value once', async () => {
   await using cleanup = new Cleanup();

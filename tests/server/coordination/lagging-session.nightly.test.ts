@@ -2,11 +2,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '@connectrpc/connect';
 import { SessionService, ZnodeService } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { connectTo } from '../clients.js';
-import { keepPinging, openSession, StreamClient } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { connectTo } from '../clients.ts';
+import { keepPinging, openSession, StreamClient } from '../stream-client.ts';
 
 const TIMEOUT_MS = 2_000;
 

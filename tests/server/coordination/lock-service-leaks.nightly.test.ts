@@ -2,9 +2,9 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { acquireLease, createClient, releaseLease } from '@zkl/client-sdk';
 import { assert, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 const CALLERS = 200;
 

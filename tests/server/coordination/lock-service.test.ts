@@ -5,11 +5,11 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { sample } from '@zkl/dev-tools/sample';
 import { LockService } from '@zkl/protocol';
 import { afterAll, assert, beforeAll, describe, expect, it } from 'vitest';
-import { formatLease, parseLease } from '../../../packages/server/src/coordination/lock-service/lease.js';
-import { APP_GRANT, codeOf, POLICY, startGuarded, transportOf, WAYS, type Way } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster, type Cluster } from '../../support/cluster.js';
-import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
+import { formatLease, parseLease } from '../../../packages/server/src/coordination/lock-service/lease.ts';
+import { APP_GRANT, codeOf, POLICY, startGuarded, transportOf, WAYS, type Way } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster, type Cluster } from '../../support/cluster.ts';
+import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { fileWith, POLICY, tokenOf } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { fileWith, POLICY, tokenOf } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 it('every server knows who has used up the sessions, also after the one that admitted them restarts', async () => {
   await using cleanup = new Cleanup();

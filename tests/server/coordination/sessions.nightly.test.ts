@@ -12,11 +12,11 @@ import {
   type WatchBatch,
 } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { type Cluster, startCluster, startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { connectTo, detailOf, serverDeadline, WAIT_FOR_LEADER } from '../clients.js';
-import { keepPinging, openSession, StreamClient, type TestSession } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { type Cluster, startCluster, startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { connectTo, detailOf, serverDeadline, WAIT_FOR_LEADER } from '../clients.ts';
+import { keepPinging, openSession, StreamClient, type TestSession } from '../stream-client.ts';
 
 interface Clients {
   readonly sessions: Client<typeof SessionService>;

@@ -12,10 +12,10 @@ import {
   type WatchRequest,
 } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster, startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { connectTo, detailOf, WAIT_FOR_LEADER } from '../clients.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster, startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from '../clients.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -5,9 +5,9 @@
 import { readFileSync } from 'node:fs';
 import { formatZxid } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
-import { Story } from '../../../packages/consensus/src/testing/story.js';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../../packages/server/src/peer/connection/empty-handshake-hooks.js';
-import { BootstrapGuard } from '../../../packages/server/src/replica/identity/bootstrap-guard.js';
+import { Story } from '../../../packages/consensus/src/testing/story.ts';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../../packages/server/src/peer/connection/empty-handshake-hooks.ts';
+import { BootstrapGuard } from '../../../packages/server/src/replica/identity/bootstrap-guard.ts';
 
 const WRITE = '0x100000001';
 

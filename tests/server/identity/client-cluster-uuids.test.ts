@@ -2,11 +2,11 @@ import { createClient } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
 import { ClusterService, SessionService, WatchScope, WatchService, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { connectTo, detailOf } from '../clients.js';
-import { StreamClient } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { connectTo, detailOf } from '../clients.ts';
+import { StreamClient } from '../stream-client.ts';
 
 const other = new Uint8Array(16).fill(0x9f);
 /** A zxid far ahead of any that this server will reach. */

@@ -4,9 +4,9 @@ import type { LogStore } from '@zkl/consensus';
 import { openDataFolder } from '@zkl/log-store';
 import type { ZklServer } from '@zkl/server';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { type Cluster, planCluster, quickExit, type TestServerOptions } from '../../support/cluster.js';
-import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { type Cluster, planCluster, quickExit, type TestServerOptions } from '../../support/cluster.ts';
+import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
 
 /** Starts a cluster although an initial member is missing. */
 const BY_MAJORITY = { initialClusterState: 'always' } as const;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
 
 it('a server that has lost its disk and its member list does not make the others exit when they restart', async () => {
   await using cleanup = new Cleanup();

@@ -1,10 +1,10 @@
 // With `initialClusterState: auto`, an empty server that has met its cluster starts no second one.
 import { describe, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster, type Cluster } from '../../support/cluster.js';
-import { PeerLinks } from '../../support/peer-links.js';
-import { membersOf } from '../../support/ports.js';
-import { until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster, type Cluster } from '../../support/cluster.ts';
+import { PeerLinks } from '../../support/peer-links.ts';
+import { membersOf } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
 
 /** Lets the first servers start the cluster without the absent ones. */
 const AT_ONCE = { initialClusterState: 'always' } as const;

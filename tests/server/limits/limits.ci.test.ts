@@ -1,7 +1,7 @@
-import { Cleanup } from '../../support/cleanup.js';
-import { planCluster, startServer } from '../../support/cluster.js';
-import { NEVER_MS, until } from '../../support/until.js';
-import { connectTo, detailOf, serverDeadline } from '../clients.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { planCluster, startServer } from '../../support/cluster.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
+import { connectTo, detailOf, serverDeadline } from '../clients.ts';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Code, createClient } from '@connectrpc/connect';
 import { Outcome, RegisterService, ZnodeService } from '@zkl/protocol';

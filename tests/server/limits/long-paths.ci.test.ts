@@ -2,10 +2,10 @@ import { ConnectError, createClient } from '@connectrpc/connect';
 import { ErrorDetailSchema, ZnodeService } from '@zkl/protocol';
 import { PATH_BYTES_MAX } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { transportOf } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { PATIENCE_MS } from '../../support/until.js';
+import { transportOf } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
 
 it('a server serves a path of the maximum length, and keeps it out of the headers of an error', async () => {
   await using cleanup = new Cleanup();

@@ -3,11 +3,11 @@ import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { membersOf } from '../../support/ports.js';
-import { ServerProcess } from '../../support/server-process.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { newAuthority } from '../../tls/support.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { membersOf } from '../../support/ports.ts';
+import { ServerProcess } from '../../support/server-process.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { newAuthority } from '../../tls/support.ts';
 
 const ELECTION_TIMEOUT_MS = 1_000;
 

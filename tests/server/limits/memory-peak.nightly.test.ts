@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { saveBackup } from '@zkl/client-sdk/backup';
 import { expect, it } from 'vitest';
-import { Cluster, type TestServerOptions } from '../../support/cluster.js';
+import { Cluster, type TestServerOptions } from '../../support/cluster.ts';
 
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;

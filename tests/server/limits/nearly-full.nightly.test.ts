@@ -2,9 +2,9 @@
 import type { Client } from '@zkl/client-sdk';
 import { requests } from '@zkl/zookeeper/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import type { Cluster } from '../../support/cluster.js';
-import { openSession, startZklCluster } from '../../zookeeper/harness.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { openSession, startZklCluster } from '../../zookeeper/harness.ts';
 
 const PATHS = Array.from({ length: 100 }, (_, at) => `/row-${at}`);
 const cleanup = new Cleanup();

@@ -5,10 +5,10 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { drawWorldBounds, Random } from '@zkl/simulator';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { StreamClient } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { StreamClient } from '../stream-client.ts';
 
 const WRITES = 150;
 

@@ -3,11 +3,11 @@ import { connect } from 'node:net';
 import { openDataFolder } from '@zkl/log-store';
 import { createServerIn } from '@zkl/server/testing';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { startCluster, startServer } from '../../support/cluster.js';
-import { membersOf } from '../../support/ports.js';
-import { ServerLog } from '../../support/server-log.js';
-import { until } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { startCluster, startServer } from '../../support/cluster.ts';
+import { membersOf } from '../../support/ports.ts';
+import { ServerLog } from '../../support/server-log.ts';
+import { until } from '../../support/until.ts';
 
 async function ask(port: number | undefined, path: string, method = 'GET'): Promise<string> {
   const response = await fetch(`http://127.0.0.1:${port}${path}`, { method });

@@ -3,9 +3,9 @@ import { fileURLToPath } from 'node:url';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { createServer } from '@zkl/server';
 import { expect, it, vi } from 'vitest';
-import type { DiskFaultSpec } from '../../robustness/injection/fault-spec.js';
-import { Cluster } from '../../support/cluster.js';
-import { NEVER_MS, until } from '../../support/until.js';
+import type { DiskFaultSpec } from '../../robustness/injection/fault-spec.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
 
 it.skipIf(process.platform === 'win32')(
   'a child is not ready while its disk hangs, and fails with the cause of a disk error',

@@ -7,11 +7,11 @@ import { withLock } from '@zkl/client-sdk';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { createServer, LeaveError, ServerError, ZklServer, type CreateServerOptions } from '@zkl/server';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { Cluster } from '../../support/cluster.js';
-import { membersOf } from '../../support/ports.js';
-import { ServerLog } from '../../support/server-log.js';
-import { NEVER_MS, until } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { membersOf } from '../../support/ports.ts';
+import { ServerLog } from '../../support/server-log.ts';
+import { NEVER_MS, until } from '../../support/until.ts';
 
 async function start(cleanup: Cleanup, options: CreateServerOptions = {}) {
   const [dataDir, log] = [await temporaryDirectory(cleanup), new ServerLog()];

@@ -1,10 +1,10 @@
 // When real servers with default settings start a cluster, and when they refuse to.
 import { expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { membersOf } from '../../support/ports.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../../support/server-process.js';
-import { until } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { membersOf } from '../../support/ports.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../../support/server-process.ts';
+import { until } from '../../support/until.ts';
 
 const SECRET = ['--peer-secret', 'the secret of these servers'];
 const EXISTING = ['--initial-cluster-state', 'existing'];

@@ -4,10 +4,10 @@ import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../../support/server-process.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../../support/server-process.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -17,9 +17,9 @@ import {
 } from '@zkl/protocol';
 import { createServerIn } from '@zkl/server/testing';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { membersOf } from '../../support/ports.js';
-import { until } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { membersOf } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
 
 const TRANSPORTS: Readonly<Record<string, (baseUrl: string) => Transport>> = {
   gRPC: (baseUrl) => createGrpcTransport({ baseUrl }),

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { NODE_ARGS, ServerProcess } from '../../support/server-process.js';
-import { PATIENCE_MS } from '../../support/until.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { NODE_ARGS, ServerProcess } from '../../support/server-process.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
 
 const hasCompiler = spawnSync('gcc', ['--version']).status === 0;
 

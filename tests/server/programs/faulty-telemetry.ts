@@ -1,8 +1,8 @@
 /** A telemetry module, which is the one way to run code in a server's child process. */
 import { readFileSync } from 'node:fs';
 import { trace } from '@opentelemetry/api';
-import type { DiskFaultSpec } from '../../robustness/injection/fault-spec.js';
-import { FaultyDisk } from '../../robustness/injection/faulty-disk.js';
+import type { DiskFaultSpec } from '../../robustness/injection/fault-spec.ts';
+import { FaultyDisk } from '../../robustness/injection/faulty-disk.ts';
 
 export const tracer = trace.getTracer('test');
 

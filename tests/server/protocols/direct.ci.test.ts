@@ -15,10 +15,10 @@ import {
   FRAME_SELECT,
 } from '@zkl/wire';
 import { describe, expect, it, vi } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
-import { messageFrame, pathOf, RawClient } from '../raw-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
+import { messageFrame, pathOf, RawClient } from '../raw-client.ts';
 
 const exists = ZnodeService.method.exists;
 

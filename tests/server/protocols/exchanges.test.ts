@@ -3,11 +3,11 @@ import { createConnectTransport, createGrpcWebTransport } from '@connectrpc/conn
 import { SessionService, type AttachHello, type AttachResponse } from '@zkl/protocol';
 import { appendOperation, appendWrite, ByteWriter, decodeReplies, type Reply, type StreamOperation } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { connectTo } from '../clients.js';
-import { openSession } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { connectTo } from '../clients.ts';
+import { openSession } from '../stream-client.ts';
 
 const cleanup = new Cleanup();
 let baseUrl = '';

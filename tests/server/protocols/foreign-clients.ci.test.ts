@@ -11,9 +11,9 @@ import { connect as connectTcp } from 'node:net';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WatchRequestSchema, WatchScope } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { message } from '../../hostile/http2-frames.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
+import { message } from '../../hostile/http2-frames.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
 
 const cleanup = new Cleanup();
 let port = 0;

@@ -25,12 +25,12 @@ import {
 import { FrameCutter } from '@zkl/wire';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { Owners } from '../../../packages/server/src/coordination/client-limits/per-owner-accounting.js';
-import { watchOf } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { connectTo } from '../clients.js';
+import { Owners } from '../../../packages/server/src/coordination/client-limits/per-owner-accounting.ts';
+import { watchOf } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { connectTo } from '../clients.ts';
 
 /**
  * zkl's gRPC engine must behave exactly like the Connect library. These tests send the same

@@ -20,9 +20,9 @@ import {
 import { loadFileDescriptorSetFromBuffer } from '@grpc/proto-loader';
 import { ErrorDetailSchema, grpcHealthV1, grpcReflectionV1, grpcReflectionV1alpha, Outcome } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster, startServer } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster, startServer } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 const cleanup = new Cleanup();
 let target = '';

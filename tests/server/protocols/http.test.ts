@@ -5,8 +5,8 @@ import { deflateSync, gzipSync } from 'node:zlib';
 import { fromBinary } from '@bufbuild/protobuf';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
 
 const cleanup = new Cleanup();
 let baseUrl = '';

@@ -9,10 +9,10 @@ import { createClient } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { GetRequestSchema, GetResponseSchema, WatchRequestSchema, WatchScope } from '@zkl/protocol';
 import { expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { ServerLog } from '../../support/server-log.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { ServerLog } from '../../support/server-log.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
 const times = <T>(length: number, run: () => Promise<T>): Promise<T[]> => Promise.all(Array.from({ length }, run));

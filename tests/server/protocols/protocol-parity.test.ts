@@ -3,10 +3,10 @@ import { createConnectTransport, createGrpcWebTransport } from '@connectrpc/conn
 import { ErrorDetailSchema, Outcome, ZnodeService, type ErrorDetail, type ReadResult } from '@zkl/protocol';
 import type { Command, Query, Reply } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { connectTo } from '../clients.js';
-import { StreamClient } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { connectTo } from '../clients.ts';
+import { StreamClient } from '../stream-client.ts';
 
 const VALUE_BYTES_MAX = 20_000;
 

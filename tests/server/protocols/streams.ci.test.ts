@@ -15,11 +15,11 @@ import {
   type WriteId,
 } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startCluster, startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
-import { connectTo, WAIT_FOR_LEADER } from '../clients.js';
-import { keepPinging, openSession, StreamClient } from '../stream-client.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startCluster, startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
+import { connectTo, WAIT_FOR_LEADER } from '../clients.ts';
+import { keepPinging, openSession, StreamClient } from '../stream-client.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -3,9 +3,9 @@ import { connect, type ClientHttp2Session } from 'node:http2';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachRequestSchema } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { startServer } from '../../support/cluster.js';
-import { until } from '../../support/until.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { startServer } from '../../support/cluster.ts';
+import { until } from '../../support/until.ts';
 
 const PIECE = Buffer.alloc(2_000);
 /** The gRPC prefix of a message of 1 MiB. */

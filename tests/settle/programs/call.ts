@@ -1,4 +1,4 @@
-import { CALLS } from '../calls.js';
-import { runCall } from '../run-call.js';
+import { CALLS } from '../calls.ts';
+import { runCall } from '../run-call.ts';
 
 await runCall(CALLS);

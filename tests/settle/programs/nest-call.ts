@@ -1,4 +1,4 @@
-import { NEST_CALLS } from '../nest-calls.js';
-import { runCall } from '../run-call.js';
+import { NEST_CALLS } from '../nest-calls.ts';
+import { runCall } from '../run-call.ts';
 
 await runCall(NEST_CALLS);

@@ -1,7 +1,7 @@
 // `npm run bench -- simulation` measures the rates, and gives the twins many more seeds.
 import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
-import { loadCorpus } from './load-corpus.js';
+import { loadCorpus } from './load-corpus.ts';
 
 test.for(await loadCorpus())(
   'finds the bug of $name, and passes its twin with that seed',

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { leaderTerms } from '@zkl/client-sdk';
 import type { SimulatedProcess, Simulation } from '@zkl/testing/simulation';
-import { expectFault, repeat } from '../support.js';
+import { expectFault, repeat } from '../support.ts';
 
 /** Starts two instances. Each also reports its health, so its other calls are a minority. */
 export function startService(sim: Simulation, main: (p: SimulatedProcess) => Promise<unknown>): void {

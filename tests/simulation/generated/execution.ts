@@ -1,8 +1,8 @@
 /** Executes a generated program, and notes each rule of the manual that it breaks. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, Session } from '@zkl/client-sdk';
-import type { Program, Step, Use } from './program.js';
-import { HANDLES, JOBS, LOOPS, RUN, type Body, type Sdk } from './recipes.js';
+import type { Program, Step, Use } from './program.ts';
+import { HANDLES, JOBS, LOOPS, RUN, type Body, type Sdk } from './recipes.ts';
 
 export type Rule =
   | 'work starts after close'

@@ -1,7 +1,7 @@
 import { roundsWithin } from '@zkl/dev-tools/sample';
 import { expect, test } from 'vitest';
-import { simulateNewSeeds } from '../new-seeds.js';
-import { findBroken, THIS_SDK } from './scenario.js';
+import { simulateNewSeeds } from '../new-seeds.ts';
+import { findBroken, THIS_SDK } from './scenario.ts';
 
 const SEEDS = 20;
 

@@ -1,7 +1,7 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
-import { findBroken, THIS_SDK } from './scenario.js';
+import { findBroken, THIS_SDK } from './scenario.ts';
 
 const seeds = sample(500);
 

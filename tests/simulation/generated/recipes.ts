@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type * as client from '@zkl/client-sdk';
 import type { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Redlock } from '@zkl/redlock';
-import type { Kind } from './program.js';
+import type { Kind } from './program.ts';
 
 export type Sdk = typeof client & { readonly Lock: typeof Lock; readonly Redlock: typeof Redlock };
 

@@ -4,10 +4,10 @@ import { type Simulation } from '@zkl/testing/simulation';
 import * as clientSdk from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { Redlock } from '@zkl/redlock';
-import { Execution, type ExecutionEvents, type Rule } from './execution.js';
-import { allUses, drawProgram, type Fault, type Program } from './program.js';
-import { RUN, type Sdk } from './recipes.js';
-import { simulateNewSeeds } from '../new-seeds.js';
+import { Execution, type ExecutionEvents, type Rule } from './execution.ts';
+import { allUses, drawProgram, type Fault, type Program } from './program.ts';
+import { RUN, type Sdk } from './recipes.ts';
+import { simulateNewSeeds } from '../new-seeds.ts';
 
 export const THIS_SDK: Sdk = { ...clientSdk, Lock, Redlock };
 

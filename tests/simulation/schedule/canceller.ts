@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { isZklError, Schedules, TimeoutError, type JobRun } from '@zkl/client-sdk';
 import type { Simulation } from '@zkl/testing/simulation';
 import type { Random } from '@zkl/testing/virtual-time';
-import type { JobCall, JobLedger } from '../../support/job-ledger.js';
-import { expectFault } from '../support.js';
+import type { JobCall, JobLedger } from '../../support/job-ledger.ts';
+import { expectFault } from '../support.ts';
 
 export class Canceller {
   readonly #sim: Simulation;

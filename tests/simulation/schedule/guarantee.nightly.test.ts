@@ -1,7 +1,7 @@
 import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
-import { keepsGuarantee } from './guarantee.js';
-import { simulateFor, simulateNewSeeds } from '../new-seeds.js';
+import { keepsGuarantee } from './guarantee.ts';
+import { simulateFor, simulateNewSeeds } from '../new-seeds.ts';
 
 test('a schedule keeps its guarantee under faults', async () => {
   await simulateFor(1, keepsGuarantee(), { seeds: 10, ioTimeoutMs: 240_000 });

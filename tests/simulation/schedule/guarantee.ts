@@ -12,12 +12,12 @@ import {
 } from '@zkl/client-sdk';
 import type { Scenario } from '@zkl/testing/simulation';
 import { Random } from '@zkl/testing/virtual-time';
-import { JobLedger, type JobCall } from '../../support/job-ledger.js';
-import { expectFault, startAll } from '../support.js';
-import { Canceller } from './canceller.js';
-import { Operator } from './operator.js';
-import { ServerClocks } from './server-clocks.js';
-import type { TenantSdk } from './tenant-service.js';
+import { JobLedger, type JobCall } from '../../support/job-ledger.ts';
+import { expectFault, startAll } from '../support.ts';
+import { Canceller } from './canceller.ts';
+import { Operator } from './operator.ts';
+import { ServerClocks } from './server-clocks.ts';
+import type { TenantSdk } from './tenant-service.ts';
 
 const FAULTS_MS = 60_000;
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { isZklError, Schedules, type Client, type JobStatus } from '@zkl/client-sdk';
 import type { Simulation } from '@zkl/testing/simulation';
 import type { Random } from '@zkl/testing/virtual-time';
-import type { JobLedger } from '../../support/job-ledger.js';
-import { expectFault } from '../support.js';
+import type { JobLedger } from '../../support/job-ledger.ts';
+import { expectFault } from '../support.ts';
 
 const JOB = '/schedules/job';
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type * as Sdk from '@zkl/client-sdk';
 import type { Simulation } from '@zkl/testing/simulation';
 import type { Random } from '@zkl/testing/virtual-time';
-import { running } from '../../../packages/testing/src/simulation/scheduler.js';
+import { running } from '../../../packages/testing/src/simulation/scheduler.ts';
 
 export type TenantSdk = Pick<typeof Sdk, 'createClient' | 'schedule' | 'scheduleEach'>;
 

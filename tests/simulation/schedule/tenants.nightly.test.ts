@@ -1,7 +1,7 @@
 import { simulate } from '@zkl/testing/simulation';
 import { test } from 'vitest';
-import { simulateFor, simulateNewSeeds } from '../new-seeds.js';
-import { EPISODES, keepsTenantsJobs } from './tenants.js';
+import { simulateFor, simulateNewSeeds } from '../new-seeds.ts';
+import { EPISODES, keepsTenantsJobs } from './tenants.ts';
 
 test("tenants' jobs survive edits, deploys, outages and a wrong clock", async () => {
   await simulateFor(2, keepsTenantsJobs(), { seeds: 10, ioTimeoutMs: 240_000 });

@@ -2,10 +2,10 @@ import * as currentSdk from '@zkl/client-sdk';
 import { sample } from '@zkl/dev-tools/sample';
 import { simulate } from '@zkl/testing/simulation';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { isInHistory, PREVIOUS_RELEASE, ReleaseSource } from '../../upgrade/release-source.js';
-import { keepsGuarantee } from './guarantee.js';
-import type { TenantSdk } from './tenant-service.js';
-import { keepsTenantsJobs } from './tenants.js';
+import { isInHistory, PREVIOUS_RELEASE, ReleaseSource } from '../../upgrade/release-source.ts';
+import { keepsGuarantee } from './guarantee.ts';
+import type { TenantSdk } from './tenant-service.ts';
+import { keepsTenantsJobs } from './tenants.ts';
 
 const seeds = sample(100);
 

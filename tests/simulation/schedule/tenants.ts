@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import * as currentSdk from '@zkl/client-sdk';
 import type { Scenario, Simulation } from '@zkl/testing/simulation';
 import { Random } from '@zkl/testing/virtual-time';
-import { expectFault } from '../support.js';
-import { FOLDER, POLL_MS_MAX, TenantService, type TenantSdk } from './tenant-service.js';
+import { expectFault } from '../support.ts';
+import { FOLDER, POLL_MS_MAX, TenantService, type TenantSdk } from './tenant-service.ts';
 
 export const EPISODES = [
   'deploy',

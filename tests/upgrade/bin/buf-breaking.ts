@@ -1,7 +1,7 @@
 /** Runs `buf breaking` against the previous release. `npx nx check-proto protocol` calls it. */
 import { execFileSync } from 'node:child_process';
-import { runProgramSync } from '../../../tools/run-program.js';
-import { isInHistory, PREVIOUS_RELEASE } from '../release-source.js';
+import { runProgramSync } from '../../../tools/run-program.ts';
+import { isInHistory, PREVIOUS_RELEASE } from '../release-source.ts';
 
 const { name, commit } = PREVIOUS_RELEASE;
 if (!isInHistory(commit)) {

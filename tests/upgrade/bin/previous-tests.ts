@@ -6,11 +6,11 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { checkOutSamples } from '../previous-tests/checkout.js';
-import { readIntendedBreaks } from '../previous-tests/intended-breaks.js';
-import { runTests } from '../previous-tests/run-tests.js';
-import { findProblems } from '../previous-tests/verdict.js';
-import { isInHistory, PREVIOUS_RELEASE } from '../release-source.js';
+import { checkOutSamples } from '../previous-tests/checkout.ts';
+import { readIntendedBreaks } from '../previous-tests/intended-breaks.ts';
+import { runTests } from '../previous-tests/run-tests.ts';
+import { findProblems } from '../previous-tests/verdict.ts';
+import { isInHistory, PREVIOUS_RELEASE } from '../release-source.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 

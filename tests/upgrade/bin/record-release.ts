@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
-import { isInHistory, ReleaseSource } from '../release-source.js';
+import { isInHistory, ReleaseSource } from '../release-source.ts';
 
 const USAGE = `usage:
   npx nx record-release tests -- <commit> <name>

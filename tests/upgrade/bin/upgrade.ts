@@ -5,10 +5,10 @@
 import { parseArgs } from 'node:util';
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import { buildProgram } from '../../build/build-program.js';
-import { BuiltRelease, thisRelease } from '../programs.js';
-import { isInHistory, PREVIOUS_RELEASE } from '../release-source.js';
-import { changeReleases, type Change } from '../trial.js';
+import { buildProgram } from '../../build/build-program.ts';
+import { BuiltRelease, thisRelease } from '../programs.ts';
+import { isInHistory, PREVIOUS_RELEASE } from '../release-source.ts';
+import { changeReleases, type Change } from '../trial.ts';
 
 const USAGE = `usage:
   npx nx upgrade tests                 three servers of release ${PREVIOUS_RELEASE.name} become this one, go back, and become it again

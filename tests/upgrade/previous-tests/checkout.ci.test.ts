@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { runProgramSync } from '../../../tools/run-program.js';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { checkOutSamples } from './checkout.js';
+import { runProgramSync } from '../../../tools/run-program.ts';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { checkOutSamples } from './checkout.ts';
 
 const importing = (specifier: string): string => `import { name } from '${specifier}';`;
 

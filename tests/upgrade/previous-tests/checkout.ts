@@ -1,7 +1,7 @@
 /** Combines the samples of a release, and their tests, with the product of the working tree. */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { runProgramSync } from '../../../tools/run-program.js';
+import { runProgramSync } from '../../../tools/run-program.ts';
 
 const TEST = /\.test\.[cm]?[jt]sx?$/;
 /** The samples, and their tests with helpers. All other files come from the working tree. */

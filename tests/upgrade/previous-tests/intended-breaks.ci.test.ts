@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { PREVIOUS_RELEASE } from '../release-source.js';
-import { readIntendedBreaks } from './intended-breaks.js';
+import { PREVIOUS_RELEASE } from '../release-source.ts';
+import { readIntendedBreaks } from './intended-breaks.ts';
 
 const CHANGELOG = `## 99.0.0
 ### Breaking changes

@@ -1,6 +1,6 @@
 /** Reads intended-breaks.txt, and checks it against the changelog. */
 import { readFileSync } from 'node:fs';
-import { PREVIOUS_RELEASE } from '../release-source.js';
+import { PREVIOUS_RELEASE } from '../release-source.ts';
 
 /** A failure of the previous release's samples that the changelog announces. */
 export interface IntendedBreak {

@@ -1,6 +1,6 @@
 import { relative, resolve } from 'node:path';
 import { parseCLI, startVitest, type TestModule } from 'vitest/node';
-import { failuresOf, type Outcome } from './verdict.js';
+import { failuresOf, type Outcome } from './verdict.ts';
 
 /**
  * Runs `vitest run` with these arguments in a checkout, and changes this process's directory,

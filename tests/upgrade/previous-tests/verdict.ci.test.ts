@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { failuresOf, findProblems, type Outcome } from './verdict.js';
+import { failuresOf, findProblems, type Outcome } from './verdict.ts';
 
 const FILES = ['a.ts', 'b.ts'];
 const BREAKS = [{ test: 'a.ts > listed', error: 'gone' }];

@@ -1,5 +1,5 @@
 /** Compares the results of the previous release's samples with the intended breaks. */
-import type { IntendedBreak } from './intended-breaks.js';
+import type { IntendedBreak } from './intended-breaks.ts';
 
 /** The result of a test, or an error of a suite or a file. */
 export interface Outcome {

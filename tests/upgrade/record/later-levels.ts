@@ -1,6 +1,6 @@
 import { asCaller, encodeCommand, PERMISSION_READ, TTL_MS_MAX, type Command } from '@zkl/wire';
 import { IMPLICIT_MARKER, withQuotaMark } from '@zkl/wire/internal';
-import { make, set, text, type Story } from './story.js';
+import { make, set, text, type Story } from './story.ts';
 
 const history = { id: new Uint8Array(16).fill(14) };
 const limits = { valueBytesMax: 1 << 20, sessionsMax: 10_000 };

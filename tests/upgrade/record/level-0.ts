@@ -1,6 +1,6 @@
 import type { SessionId } from '@zkl/wire';
-import { makeRandom } from '../../../packages/state-machine/src/testing/random.js';
-import { make, set, text, type Story, type Write } from './story.js';
+import { makeRandom } from '../../../packages/state-machine/src/testing/random.ts';
+import { make, set, text, type Story, type Write } from './story.ts';
 
 /** Adds three epochs at feature level 0, with every kind of command, mode and error that it has. */
 export function writeAtLevel0(story: Story): void {

@@ -5,9 +5,9 @@ import { dirname, join } from 'node:path';
 import { endOf, type Block } from '@zkl/consensus';
 import { openDataFolder } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
-import { makeRandom } from '../../../packages/state-machine/src/testing/random.js';
-import type { Story } from './story.js';
-import { writeList } from './text.js';
+import { makeRandom } from '../../../packages/state-machine/src/testing/random.ts';
+import type { Story } from './story.ts';
+import { writeList } from './text.ts';
 
 /** The smallest segment size, so that even a short log has several segments. */
 const SEGMENT_BYTES = 4_096;

@@ -3,14 +3,14 @@
  * read.
  */
 import { join, relative } from 'node:path';
-import { writeAtLaterLevels } from './later-levels.js';
-import { writeAtLevel0 } from './level-0.js';
-import { recordLog } from './log.js';
-import { recordPeer } from './peer.js';
-import { recordingOf, removeIfUnchanged } from './recordings.js';
-import { recordState } from './state.js';
-import { Story } from './story.js';
-import { recordWire } from './wire.js';
+import { writeAtLaterLevels } from './later-levels.ts';
+import { writeAtLevel0 } from './level-0.ts';
+import { recordLog } from './log.ts';
+import { recordPeer } from './peer.ts';
+import { recordingOf, removeIfUnchanged } from './recordings.ts';
+import { recordState } from './state.ts';
+import { Story } from './story.ts';
+import { recordWire } from './wire.ts';
 
 const [packages = '', name = ''] = process.argv.slice(2);
 

@@ -5,9 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '@zkl/client-sdk';
 import { createServer, type ZklServer } from '@zkl/server';
 import { TcpProxy, type Captured } from '@zkl/dev-tools/tcp-proxy';
-import { meaningOf } from '../../../packages/server/src/testing/test-frame-meaning.js';
-import { freePorts } from '../../support/ports.js';
-import { base64, writeList } from './text.js';
+import { meaningOf } from '../../../packages/server/src/testing/test-frame-meaning.ts';
+import { freePorts } from '../../support/ports.ts';
+import { base64, writeList } from './text.ts';
 
 const CLUSTER_ID = 'recorded';
 const SECRET = 'the secret of the recorded cluster';

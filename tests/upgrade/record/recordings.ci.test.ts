@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
-import { recordingOf, removeIfUnchanged } from './recordings.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
+import { recordingOf, removeIfUnchanged } from './recordings.ts';
 
 it.each([
   ['the same files', '0.9', { log: 'new', state: '' }],

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { encodeResult } from '@zkl/wire';
-import type { Story } from './story.js';
-import { base64, writeList } from './text.js';
+import type { Story } from './story.ts';
+import { base64, writeList } from './text.ts';
 
 /** Records the scripted log with the digest after each block, and a snapshot of the final state. */
 export function recordState(folder: string, story: Story): void {

@@ -12,8 +12,8 @@ import {
 } from '@zkl/wire';
 import { withQuotaMark } from '@zkl/wire/internal';
 import * as fc from 'fast-check';
-import { command, guard, guardedCommand, result, ruleCommand } from '../../../packages/wire/src/testing/arbitraries.js';
-import { base64, writeList } from './text.js';
+import { command, guard, guardedCommand, result, ruleCommand } from '../../../packages/wire/src/testing/arbitraries.ts';
+import { base64, writeList } from './text.ts';
 
 const SEED = 1;
 const SAMPLES = 120;

@@ -3,8 +3,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { chown } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import { temporaryDirectory, type Cleanup } from '../../support/cleanup.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
+import { temporaryDirectory, type Cleanup } from '../../support/cleanup.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
 
 /** The directory into which the third-party applications under test are unpacked. */
 export const APPLICATIONS = '/opt/zkl-test-applications';

@@ -1,14 +1,14 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ERROR, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { endOf, zklServer } from '../../support/server-process.js';
-import { NEVER_MS } from '../../support/until.js';
-import { openSession } from '../harness.js';
-import { hasZooKeeper, startZooKeeper } from '../real-zookeeper.js';
-import { hasApplications } from './application.js';
-import { IDENTITY, startClickHouse, type ClickHouse } from './clickhouse.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { endOf, zklServer } from '../../support/server-process.ts';
+import { NEVER_MS } from '../../support/until.ts';
+import { openSession } from '../harness.ts';
+import { hasZooKeeper, startZooKeeper } from '../real-zookeeper.ts';
+import { hasApplications } from './application.ts';
+import { IDENTITY, startClickHouse, type ClickHouse } from './clickhouse.ts';
 
 const IDS = [1, 2, 3];
 const FLAGS = ['--zookeeper-enabled'];

@@ -1,9 +1,9 @@
 // One ClickHouse server that authenticates to ZooKeeper with a digest.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Cleanup } from '../../support/cleanup.js';
-import { freePort } from '../../support/ports.js';
-import { Application, applicationDirectory, APPLICATIONS } from './application.js';
+import type { Cleanup } from '../../support/cleanup.ts';
+import { freePort } from '../../support/ports.ts';
+import { Application, applicationDirectory, APPLICATIONS } from './application.ts';
 
 /** With this identity, ClickHouse gives each znode that it creates a digest ACL. */
 export const IDENTITY = 'clickhouse:secret';

@@ -1,11 +1,11 @@
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { NEVER_MS } from '../../support/until.js';
-import { openSession } from '../harness.js';
-import { hasApplications } from './application.js';
-import { SCOPE_PATH, startPatroni, type Patroni } from './patroni.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { NEVER_MS } from '../../support/until.ts';
+import { openSession } from '../harness.ts';
+import { hasApplications } from './application.ts';
+import { SCOPE_PATH, startPatroni, type Patroni } from './patroni.ts';
 
 const IDS = [1, 2, 3];
 const FLAGS = ['--zookeeper-enabled'];

@@ -4,10 +4,10 @@ import { existsSync, readdirSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Cleanup } from '../../support/cleanup.js';
-import { freePort } from '../../support/ports.js';
-import { until } from '../../support/until.js';
-import { Application, applicationDirectory, APPLICATIONS } from './application.js';
+import type { Cleanup } from '../../support/cleanup.ts';
+import { freePort } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
+import { Application, applicationDirectory, APPLICATIONS } from './application.ts';
 
 /** The parent of Patroni's znodes. */
 export const SCOPE_PATH = '/service/test';

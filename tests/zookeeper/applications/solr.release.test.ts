@@ -3,13 +3,13 @@
 import { dirname } from 'node:path';
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it, onTestFailed } from 'vitest';
-import { findProgram } from '../../browser/browser.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { freePort } from '../../support/ports.js';
-import { ProcessCluster } from '../../support/process-cluster.js';
-import { NEVER_MS } from '../../support/until.js';
-import { openSession } from '../harness.js';
-import { Application, applicationDirectory } from './application.js';
+import { findProgram } from '../../browser/browser.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { freePort } from '../../support/ports.ts';
+import { ProcessCluster } from '../../support/process-cluster.ts';
+import { NEVER_MS } from '../../support/until.ts';
+import { openSession } from '../harness.ts';
+import { Application, applicationDirectory } from './application.ts';
 
 const IDS = [1, 2, 3];
 const solrPath = findProgram('solr');

@@ -3,11 +3,11 @@ import { once, type EventEmitter } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import type { Cluster } from '../../support/cluster.js';
-import { eventually, until } from '../../support/until.js';
-import { startZklCluster } from '../harness.js';
-import { converse, hasKazoo, killEachServer, PYTHON, runAcrossKills, sourceOf, startProgram } from './programs.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { eventually, until } from '../../support/until.ts';
+import { startZklCluster } from '../harness.ts';
+import { converse, hasKazoo, killEachServer, PYTHON, runAcrossKills, sourceOf, startProgram } from './programs.ts';
 
 const C_CLIENT = '/usr/lib/zookeeper/bin/cli_mt';
 

@@ -4,12 +4,12 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { fileWith } from '../../auth/support.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { newAuthority } from '../../tls/support.js';
-import { startZklCluster } from '../harness.js';
-import { hasZooKeeper } from '../real-zookeeper.js';
-import { killEachServer, sourceOf, startProgram, zkCli } from './programs.js';
+import { fileWith } from '../../auth/support.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { newAuthority } from '../../tls/support.ts';
+import { startZklCluster } from '../harness.ts';
+import { hasZooKeeper } from '../real-zookeeper.ts';
+import { killEachServer, sourceOf, startProgram, zkCli } from './programs.ts';
 
 const GOPATH = '/usr/share/gocode';
 const hasGo = existsSync(`${GOPATH}/src/github.com/samuel/go-zookeeper`) && spawnSync('go', ['version']).status === 0;

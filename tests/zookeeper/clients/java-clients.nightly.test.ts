@@ -1,10 +1,10 @@
 // Runs Curator and ZooKeeper's shell, unmodified, against three servers.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup } from '../../support/cleanup.js';
-import type { Cluster } from '../../support/cluster.js';
-import { startZklCluster } from '../harness.js';
-import { CURATOR_CLASS_PATH, hasCurator, hasZooKeeper, JAVA_FLAGS } from '../real-zookeeper.js';
-import { converse, runAcrossKills, sourceOf, startProgram, zkCli } from './programs.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { startZklCluster } from '../harness.ts';
+import { CURATOR_CLASS_PATH, hasCurator, hasZooKeeper, JAVA_FLAGS } from '../real-zookeeper.ts';
+import { converse, runAcrossKills, sourceOf, startProgram, zkCli } from './programs.ts';
 
 const cleanup = new Cleanup();
 let cluster: Cluster;

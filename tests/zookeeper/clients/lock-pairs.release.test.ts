@@ -3,14 +3,14 @@ import { acquireLease, withLock, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { expect, test } from 'vitest';
-import { entryPrefixOf } from '../../../packages/server/src/coordination/lock-service/repeated-acquire.js';
-import { readPage } from '../../cli/manual/follow-page.js';
-import { startZkl } from '../../cli/run-zkl.js';
-import { Cleanup } from '../../support/cleanup.js';
-import { PATIENCE_MS } from '../../support/until.js';
-import { startZklCluster } from '../harness.js';
-import { CURATOR_CLASS_PATH, hasCurator, JAVA_FLAGS } from '../real-zookeeper.js';
-import { hasKazoo, PYTHON, sourceOf, startProgram, type Program } from './programs.js';
+import { entryPrefixOf } from '../../../packages/server/src/coordination/lock-service/repeated-acquire.ts';
+import { readPage } from '../../cli/manual/follow-page.ts';
+import { startZkl } from '../../cli/run-zkl.ts';
+import { Cleanup } from '../../support/cleanup.ts';
+import { PATIENCE_MS } from '../../support/until.ts';
+import { startZklCluster } from '../harness.ts';
+import { CURATOR_CLASS_PATH, hasCurator, JAVA_FLAGS } from '../real-zookeeper.ts';
+import { hasKazoo, PYTHON, sourceOf, startProgram, type Program } from './programs.ts';
 
 /** Resolves with whether the lock was acquired, and keeps it until the test ends. */
 type TryLock = (path: string) => Promise<boolean>;

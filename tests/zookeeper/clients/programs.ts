@@ -2,10 +2,10 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
-import { Cleanup } from '../../support/cleanup.js';
-import type { Cluster } from '../../support/cluster.js';
-import { PATIENCE_MS, until } from '../../support/until.js';
-import { JAVA_FLAGS, ZOOKEEPER_JAR } from '../real-zookeeper.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { PATIENCE_MS, until } from '../../support/until.ts';
+import { JAVA_FLAGS, ZOOKEEPER_JAR } from '../real-zookeeper.ts';
 
 /** Use the system Python: another Python earlier in `PATH` would not see Debian's packages. */
 export const PYTHON = '/usr/bin/python3';

@@ -2,10 +2,10 @@
 // docs/from-zookeeper.md.
 import { OPEN_ACL } from '@zkl/wire';
 import { OP, requests as r } from '@zkl/zookeeper/testing';
-import { sendWord } from '../harness.js';
-import { entry, malformed, world } from './scripts.js';
-import { by, type Script } from './transcript.js';
-import { connectWith } from './watch-scripts.js';
+import { sendWord } from '../harness.ts';
+import { entry, malformed, world } from './scripts.ts';
+import { by, type Script } from './transcript.ts';
+import { connectWith } from './watch-scripts.ts';
 
 /** A script of ZooKeeper requests, and how its last steps end on ZooKeeper and on zkl. */
 interface Shown {

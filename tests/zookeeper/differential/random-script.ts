@@ -1,9 +1,9 @@
 // Random requests of three clients on a small tree, so that most of them interact.
 import { OPEN_ACL, type Acl } from '@zkl/wire';
 import { requests as r, type RawRequest } from '@zkl/zookeeper/testing';
-import { digestEntry } from '../guarded.js';
-import { world } from './scripts.js';
-import { by, type Script, type Step } from './transcript.js';
+import { digestEntry } from '../guarded.ts';
+import { world } from './scripts.ts';
+import { by, type Script, type Step } from './transcript.ts';
 
 /**
  * The scripts avoid the known differences. With an even seed there are watches, and all znodes are

@@ -1,8 +1,8 @@
 // Scripts for which ZooKeeper and zkl must give the same responses and events.
 import { OPEN_ACL, type Acl } from '@zkl/wire';
 import { JuteWriter, OP, requests as r, type RawRequest } from '@zkl/zookeeper/testing';
-import { digestEntry } from '../guarded.js';
-import { by, type Script, type Step } from './transcript.js';
+import { digestEntry } from '../guarded.ts';
+import { by, type Script, type Step } from './transcript.ts';
 
 export const world = (permissions: number): Acl => [{ scheme: 'world', id: 'anyone', permissions }];
 export const entry = (scheme: string, id: string, permissions = 31): Acl => [{ scheme, id, permissions }];

@@ -11,8 +11,8 @@ import {
   type RawRequest,
   type Received,
 } from '@zkl/zookeeper/testing';
-import { Cleanup } from '../../support/cleanup.js';
-import { openSession, type Connected } from '../harness.js';
+import { Cleanup } from '../../support/cleanup.ts';
+import { openSession, type Connected } from '../harness.ts';
 
 /** A request of the first client, a request of another one, or code whose result is recorded. */
 export type Step =

@@ -1,9 +1,9 @@
 // Scripts of watches and connections for which ZooKeeper and zkl must behave alike.
 import { OPEN_ACL, ZXID_ZERO } from '@zkl/wire';
 import { requests as r, type ConnectOptions, type RawRequest, type WatchLists } from '@zkl/zookeeper/testing';
-import { tryConnect } from '../harness.js';
-import { world } from './scripts.js';
-import { by, type Paths, type Run, type Script, type Step } from './transcript.js';
+import { tryConnect } from '../harness.ts';
+import { world } from './scripts.ts';
+import { by, type Paths, type Run, type Script, type Step } from './transcript.ts';
 
 type Arm = (path: string) => RawRequest;
 const WATCHES: Readonly<Record<string, Arm>> = {

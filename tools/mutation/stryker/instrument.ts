@@ -4,7 +4,7 @@
  */
 import { template, types, type NodePath } from '@babel/core';
 import { Instrumenter } from '@stryker-mutator/instrumenter';
-import type { Instrumented } from '../mutants.js';
+import type { Instrumented } from '../mutants.ts';
 
 const inner = (name: string) =>
   import(new URL(`${name}.js`, import.meta.resolve('@stryker-mutator/instrumenter')).href);

@@ -3,8 +3,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { Application, Comment, OptionDefaults, ReflectionKind, TSConfigReader, type TypeDocOptions } from 'typedoc';
 import { MarkdownPageEvent, type PluginOptions } from 'typedoc-plugin-markdown';
-import { libraryEntries, sourcesOf } from '../../one-package/entries.js';
-import { publicPackages } from '../../packages.js';
+import { libraryEntries, sourcesOf } from '../../one-package/entries.ts';
+import { publicPackages } from '../../packages.ts';
 
 const WORK = 'tools/site/vitepress/dist';
 /** Entry points for zkl's own packages, and those that READMEs or `.proto` files describe. */

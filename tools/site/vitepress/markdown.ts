@@ -1,7 +1,7 @@
 /** Makes VitePress render Markdown as GitHub does, so that the pages need no syntax of its own. */
 import type { MarkdownOptions } from 'vitepress';
-import { slugOf } from '../../tidy/doc-links.js';
-import { drawDiagram } from './diagram.js';
+import { slugOf } from '../../tidy/doc-links.ts';
+import { drawDiagram } from './diagram.ts';
 
 type Renderer = Parameters<NonNullable<MarkdownOptions['config']>>[0];
 

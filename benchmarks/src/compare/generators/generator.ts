@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { endProcess, lastLines, startProcess } from '../systems/process.js';
-import type { Launch } from '../systems/system.js';
+import { endProcess, lastLines, startProcess } from '../systems/process.ts';
+import type { Launch } from '../systems/system.ts';
 
 /** One line of a generator's output: the event's name and its fields. */
 export type GeneratorEvent = { readonly event: string } & Readonly<Record<string, number | string>>;

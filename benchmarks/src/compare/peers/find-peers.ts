@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { delimiter, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { JavaHome } from '../systems/zookeeper.js';
-import type { Launch, SystemName } from '../systems/system.js';
-import { findProgram, installPackages, run, unpackPackage, type Package, type Say } from './packages.js';
+import type { JavaHome } from '../systems/zookeeper.ts';
+import type { Launch, SystemName } from '../systems/system.ts';
+import { findProgram, installPackages, run, unpackPackage, type Package, type Say } from './packages.ts';
 
 type ZooKeeper = JavaHome & { readonly load: Launch; readonly version: string };
 

@@ -1,7 +1,7 @@
-import { spreadOfMetric, type Results, type Spread } from '../results.js';
-import { PRODUCTS, PRODUCT_TITLES, type Product } from '../systems/system.js';
-import type { PageLine } from './page-lines.js';
-import { formatNumber } from './tables.js';
+import { spreadOfMetric, type Results, type Spread } from '../results.ts';
+import { PRODUCTS, PRODUCT_TITLES, type Product } from '../systems/system.ts';
+import type { PageLine } from './page-lines.ts';
+import { formatNumber } from './tables.ts';
 
 const COLORS: Readonly<Record<Product, string>> = { zkl: '#2563eb', etcd: '#d97706', zookeeper: '#6b7280' };
 

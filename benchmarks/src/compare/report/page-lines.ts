@@ -1,6 +1,6 @@
-import { spreadOfMetric, type Results } from '../results.js';
-import { LIGHT_RATE } from '../rows/load-rows.js';
-import { fullSettings } from '../settings.js';
+import { spreadOfMetric, type Results } from '../results.ts';
+import { LIGHT_RATE } from '../rows/load-rows.ts';
+import { fullSettings } from '../settings.ts';
 
 /** The titles of the page's plots, by file name. */
 export const PLOTS = {

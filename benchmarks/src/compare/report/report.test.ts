@@ -1,13 +1,13 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../../../../tests/support/cleanup.js';
-import { planTurns } from '../remaining-rounds.js';
-import { ratioToPeers, spreadOf, type Results, type Round } from '../results.js';
-import { groupsOfRound } from '../rows/all-groups.js';
-import { fullSettings } from '../settings.js';
-import { pageTable, summaryTable, terminalTable } from './tables.js';
-import { writeReport } from './write-report.js';
+import { Cleanup, temporaryDirectory } from '../../../../tests/support/cleanup.ts';
+import { planTurns } from '../remaining-rounds.ts';
+import { ratioToPeers, spreadOf, type Results, type Round } from '../results.ts';
+import { groupsOfRound } from '../rows/all-groups.ts';
+import { fullSettings } from '../settings.ts';
+import { pageTable, summaryTable, terminalTable } from './tables.ts';
+import { writeReport } from './write-report.ts';
 
 const rounds: readonly Round[] = [
   {

@@ -6,9 +6,9 @@ import {
   verdictOf,
   type Results,
   type Spread,
-} from '../results.js';
-import { PRODUCTS, PRODUCT_TITLES } from '../systems/system.js';
-import { pageLines, type PageLine } from './page-lines.js';
+} from '../results.ts';
+import { PRODUCTS, PRODUCT_TITLES } from '../systems/system.ts';
+import { pageLines, type PageLine } from './page-lines.ts';
 
 const HEADER = ['measurement', ...PRODUCTS.map((system) => PRODUCT_TITLES[system]), 'zkl ÷ better peer', 'rounds'];
 

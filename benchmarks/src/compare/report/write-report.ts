@@ -1,10 +1,10 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { Say } from '../peers/packages.js';
-import { TIE_FACTOR, type Results } from '../results.js';
-import { barChart } from './bar-chart.js';
-import { pageLines, PLOTS } from './page-lines.js';
-import { pageTable } from './tables.js';
+import type { Say } from '../peers/packages.ts';
+import { TIE_FACTOR, type Results } from '../results.ts';
+import { barChart } from './bar-chart.ts';
+import { pageLines, PLOTS } from './page-lines.ts';
+import { pageTable } from './tables.ts';
 
 const [BEGIN, END] = ['<!-- begin results -->', '<!-- end results -->'];
 const COLUMNS_MAX = 100;

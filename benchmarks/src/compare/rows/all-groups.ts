@@ -1,11 +1,11 @@
-import { snapshot, transfer } from './snapshot-impact.js';
-import { failover } from './failover.js';
-import { deploy, expiry } from './fleet.js';
-import { flood } from './flood.js';
-import { idle } from './idle.js';
-import { clusterSizes, cold, grpcReads, loadRows, oneWrite, single, tls } from './load-rows.js';
-import type { RowGroup } from './row-group.js';
-import { memory, restart } from './memory-and-restart.js';
+import { snapshot, transfer } from './snapshot-impact.ts';
+import { failover } from './failover.ts';
+import { deploy, expiry } from './fleet.ts';
+import { flood } from './flood.ts';
+import { idle } from './idle.ts';
+import { clusterSizes, cold, grpcReads, loadRows, oneWrite, single, tls } from './load-rows.ts';
+import type { RowGroup } from './row-group.ts';
+import { memory, restart } from './memory-and-restart.ts';
 
 type GroupsByName = Readonly<Record<string, readonly RowGroup[]>>;
 

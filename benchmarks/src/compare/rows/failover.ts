@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { withGenerator, withServers, type Bench } from '../bench.js';
-import type { Generator } from '../generators/generator.js';
-import { spreadOf, type Metrics } from '../results.js';
-import type { Cluster } from '../systems/cluster.js';
-import { productOf, type SystemName } from '../systems/system.js';
-import { epochMs, gapsSince, longestPauseMs, slowestWriteMs, steady } from './steady-writer.js';
-import type { RowGroup } from './row-group.js';
+import { withGenerator, withServers, type Bench } from '../bench.ts';
+import type { Generator } from '../generators/generator.ts';
+import { spreadOf, type Metrics } from '../results.ts';
+import type { Cluster } from '../systems/cluster.ts';
+import { productOf, type SystemName } from '../systems/system.ts';
+import { epochMs, gapsSince, longestPauseMs, slowestWriteMs, steady } from './steady-writer.ts';
+import type { RowGroup } from './row-group.ts';
 
 /** Writes per second while leaders fail. */
 const RATE = 2_000;

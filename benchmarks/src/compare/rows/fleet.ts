@@ -1,10 +1,10 @@
-import { fill, numberOf, withGenerator, withServers, type Bench } from '../bench.js';
-import type { Generator } from '../generators/generator.js';
-import type { Metrics } from '../results.js';
-import type { Cluster } from '../systems/cluster.js';
-import { productOf } from '../systems/system.js';
-import { epochMs, slowestWriteMs, steady } from './steady-writer.js';
-import type { RowGroup } from './row-group.js';
+import { fill, numberOf, withGenerator, withServers, type Bench } from '../bench.ts';
+import type { Generator } from '../generators/generator.ts';
+import type { Metrics } from '../results.ts';
+import type { Cluster } from '../systems/cluster.ts';
+import { productOf } from '../systems/system.ts';
+import { epochMs, slowestWriteMs, steady } from './steady-writer.ts';
+import type { RowGroup } from './row-group.ts';
 
 /** ZooKeeper's writer has the longest session timeout, so that a long pause does not end it. */
 const WRITER = { mode: 'flow', rate: 100, keys: 10, 'window-ms': 100, connections: 1, 'timeout-ms': 40_000 };

@@ -1,6 +1,6 @@
-import { measureLoad, numberOf, withGenerator, withServers } from '../bench.js';
-import { laterWarmupSeconds } from '../settings.js';
-import type { RowGroup } from './row-group.js';
+import { measureLoad, numberOf, withGenerator, withServers } from '../bench.ts';
+import { laterWarmupSeconds } from '../settings.ts';
+import type { RowGroup } from './row-group.ts';
 
 const BULK = { op: 'set', connections: 32, 'in-flight': 128, keys: 32, 'value-bytes': 1_000_000 };
 /** An open loop, so that a latency longer than the measurement still counts. */

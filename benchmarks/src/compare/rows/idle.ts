@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { withGenerator, withServers } from '../bench.js';
-import type { Generator } from '../generators/generator.js';
-import type { Cluster } from '../systems/cluster.js';
-import type { Usage } from '../systems/usage.js';
-import type { RowGroup } from './row-group.js';
+import { withGenerator, withServers } from '../bench.ts';
+import type { Generator } from '../generators/generator.ts';
+import type { Cluster } from '../systems/cluster.ts';
+import type { Usage } from '../systems/usage.ts';
+import type { RowGroup } from './row-group.ts';
 
 const SESSION_TIMEOUT_MS = 10_000;
 const SETTLE_MS = 5_000;

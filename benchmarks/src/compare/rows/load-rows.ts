@@ -1,11 +1,11 @@
-import { measureLoad, withServers, type Bench } from '../bench.js';
-import type { GeneratorArgs } from '../generators/generator.js';
-import { bestOfPeers } from '../results.js';
-import { productOf } from '../systems/system.js';
-import { secureZklServers } from '../systems/zkl.js';
-import { floor } from './lower-bound.js';
-import type { RowGroup } from './row-group.js';
-import { CONNECTIONS, pipelined, warmRow, type LoadArgs } from './warm-row.js';
+import { measureLoad, withServers, type Bench } from '../bench.ts';
+import type { GeneratorArgs } from '../generators/generator.ts';
+import { bestOfPeers } from '../results.ts';
+import { productOf } from '../systems/system.ts';
+import { secureZklServers } from '../systems/zkl.ts';
+import { floor } from './lower-bound.ts';
+import type { RowGroup } from './row-group.ts';
+import { CONNECTIONS, pipelined, warmRow, type LoadArgs } from './warm-row.ts';
 
 /** The rate of `tail` in a run without peers, in writes per second. */
 const TAIL_RATE_ALONE = 5_000;

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { fill, numberOf, untilAborted, withServers } from '../bench.js';
-import { Cluster } from '../systems/cluster.js';
-import { flushDisk } from '../systems/flush-disk.js';
-import type { RowGroup } from './row-group.js';
+import { fill, numberOf, untilAborted, withServers } from '../bench.ts';
+import { Cluster } from '../systems/cluster.ts';
+import { flushDisk } from '../systems/flush-disk.ts';
+import type { RowGroup } from './row-group.ts';
 
 const SETTLE_MS = 3_000;
 

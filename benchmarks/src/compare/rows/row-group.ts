@@ -1,6 +1,6 @@
-import type { Bench } from '../bench.js';
-import type { Metrics } from '../results.js';
-import type { SystemName } from '../systems/system.js';
+import type { Bench } from '../bench.ts';
+import type { Metrics } from '../results.ts';
+import type { SystemName } from '../systems/system.ts';
 
 /** Stores the metrics of one row in the current round. */
 export type RecordRow = (row: string, metrics: Metrics) => void;

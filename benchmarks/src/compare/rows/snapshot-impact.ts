@@ -1,13 +1,13 @@
 import { readdir } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fill, numberOf, withGenerator, withServers, type Bench } from '../bench.js';
-import type { Generator, GeneratorEvent } from '../generators/generator.js';
-import { spreadOf, type Metrics } from '../results.js';
-import type { Cluster } from '../systems/cluster.js';
-import { askHttp, metricIn } from '../systems/system.js';
-import { usageOf } from '../systems/usage.js';
-import { epochMs, gapsSince, steady, windowsIn } from './steady-writer.js';
-import type { RowGroup } from './row-group.js';
+import { fill, numberOf, withGenerator, withServers, type Bench } from '../bench.ts';
+import type { Generator, GeneratorEvent } from '../generators/generator.ts';
+import { spreadOf, type Metrics } from '../results.ts';
+import type { Cluster } from '../systems/cluster.ts';
+import { askHttp, metricIn } from '../systems/system.ts';
+import { usageOf } from '../systems/usage.ts';
+import { epochMs, gapsSince, steady, windowsIn } from './steady-writer.ts';
+import type { RowGroup } from './row-group.ts';
 
 const WINDOW_MS = 250;
 const SNAPSHOT_RATE = 20_000;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { longestPauseMs, slowestWriteMs } from './steady-writer.js';
+import { longestPauseMs, slowestWriteMs } from './steady-writer.ts';
 
 const FAILED_AT_MS = 5_000;
 const gap = (from: number, to: number) => ({ from: FAILED_AT_MS + from, to: FAILED_AT_MS + to });

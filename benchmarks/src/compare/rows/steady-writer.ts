@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { numberOf } from '../bench.js';
-import type { Generator, GeneratorEvent } from '../generators/generator.js';
+import { numberOf } from '../bench.ts';
+import type { Generator, GeneratorEvent } from '../generators/generator.ts';
 
 /** A period without an acknowledgement, as reported by a generator in the mode `flow`. */
 export interface Gap {

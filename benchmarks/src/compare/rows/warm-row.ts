@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { measureLoad, type Bench, type WarmServers } from '../bench.js';
-import { Generator, type GeneratorArgs } from '../generators/generator.js';
-import { Cluster } from '../systems/cluster.js';
-import { endProcess, startProcess } from '../systems/process.js';
-import { productOf, type Product, type SystemName } from '../systems/system.js';
-import type { RowGroup } from './row-group.js';
+import { measureLoad, type Bench, type WarmServers } from '../bench.ts';
+import { Generator, type GeneratorArgs } from '../generators/generator.ts';
+import { Cluster } from '../systems/cluster.ts';
+import { endProcess, startProcess } from '../systems/process.ts';
+import { productOf, type Product, type SystemName } from '../systems/system.ts';
+import type { RowGroup } from './row-group.ts';
 
 /**
  * Connections of one client process. zkl's SDK uses one. The peers get the number that costs them

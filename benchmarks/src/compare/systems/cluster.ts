@@ -3,10 +3,10 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { freePorts } from '../../../../tests/support/ports.js';
-import { endProcess, hasEnded, lastLines, startProcess } from './process.js';
-import type { Place, ServerKind, SystemName } from './system.js';
-import { usageOf, type Usage } from './usage.js';
+import { freePorts } from '../../../../tests/support/ports.ts';
+import { endProcess, hasEnded, lastLines, startProcess } from './process.ts';
+import type { Place, ServerKind, SystemName } from './system.ts';
+import { usageOf, type Usage } from './usage.ts';
 
 const READY_TIMEOUT_MS = 180_000;
 const POLL_MS = 50;

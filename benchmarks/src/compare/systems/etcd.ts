@@ -1,4 +1,4 @@
-import { askHttp, metricIn, type Place, type ServerKind } from './system.js';
+import { askHttp, metricIn, type Place, type ServerKind } from './system.ts';
 
 /**
  * etcd with its defaults; only the store's quota is raised, or it would refuse writes once 2 GB of

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { openSync, closeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import type { Launch } from './system.js';
+import type { Launch } from './system.ts';
 
 /**
  * Starts a server or a load generator.

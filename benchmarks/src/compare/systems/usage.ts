@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { cpuTimeMs } from '../../cpu-time.js';
+import { cpuTimeMs } from '../../cpu-time.ts';
 
 /** What a process has used: NaN where it is not known. */
 export interface Usage {

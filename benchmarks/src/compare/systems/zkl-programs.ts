@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildFile } from '../../../../tests/build/build-program.js';
-import { makeBuildDirectory } from '../../../../tests/build/reaper.js';
-import { ownPackages, ReleaseSource } from '../../../../tests/upgrade/release-source.js';
-import type { Cleanup } from '../../cleanup.js';
+import { buildFile } from '../../../../tests/build/build-program.ts';
+import { makeBuildDirectory } from '../../../../tests/build/reaper.ts';
+import { ownPackages, ReleaseSource } from '../../../../tests/upgrade/release-source.ts';
+import type { Cleanup } from '../../cleanup.ts';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 

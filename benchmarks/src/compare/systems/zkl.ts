@@ -3,9 +3,9 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ensureAuthority, ensureCertificate } from '@zkl/server/internal/certificates';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
-import { policyWith } from '../../benchmark-policy.js';
-import { keyOf } from '../../sdk-load/protocol.js';
-import { askHttp, metricIn, type Place, type Role, type ServerKind } from './system.js';
+import { policyWith } from '../../benchmark-policy.ts';
+import { keyOf } from '../../sdk-load/protocol.ts';
+import { askHttp, metricIn, type Place, type Role, type ServerKind } from './system.ts';
 
 interface Status {
   readonly serving?: boolean;

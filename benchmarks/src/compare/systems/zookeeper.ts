@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { ASK_TIMEOUT_MS, type Place, type ServerKind } from './system.js';
+import { ASK_TIMEOUT_MS, type Place, type ServerKind } from './system.ts';
 
 /** What runs ZooKeeper, and programs on its client. */
 export interface JavaHome {

@@ -1,5 +1,5 @@
-import type { Scheduler, Settings } from './protocol.js';
-import { requireClient } from './settings.js';
+import type { Scheduler, Settings } from './protocol.ts';
+import { requireClient } from './settings.ts';
 
 interface Queue {
   on(event: 'error', listener: (error: Error) => void): void;

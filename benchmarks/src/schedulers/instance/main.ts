@@ -1,13 +1,13 @@
 /** One instance of a service with scheduled jobs. It reports their progress to its parent. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { STEP_MS, type Job, type Report, type Request, type Scheduler } from './protocol.js';
-import { settings } from './settings.js';
+import { STEP_MS, type Job, type Report, type Request, type Scheduler } from './protocol.ts';
+import { settings } from './settings.ts';
 
 const LIBRARIES = {
-  zkl: () => import('./zkl.js'),
-  'pg-boss': () => import('./pg-boss.js'),
-  bullmq: () => import('./bullmq.js'),
+  zkl: () => import('./zkl.ts'),
+  'pg-boss': () => import('./pg-boss.ts'),
+  bullmq: () => import('./bullmq.ts'),
 };
 
 const library = await LIBRARIES[settings.library]();

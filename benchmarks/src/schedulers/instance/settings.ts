@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import type { Settings } from './protocol.js';
+import type { Settings } from './protocol.ts';
 
 export const settings = JSON.parse(process.argv[2]!) as Settings;
 

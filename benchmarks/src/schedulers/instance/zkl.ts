@@ -1,5 +1,5 @@
 import { createClient, schedule, Schedules } from '@zkl/client-sdk';
-import type { Scheduler, Settings } from './protocol.js';
+import type { Scheduler, Settings } from './protocol.ts';
 
 /** A job gets half of this time to finish during a deploy. */
 const TUNED = { drainTimeoutMs: 50_000 };

@@ -1,5 +1,5 @@
 import { TextDecoder } from 'node:util';
-import { orElse } from './or-else.js';
+import { orElse } from './or-else.ts';
 
 /** The supported encodings of text files. */
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';

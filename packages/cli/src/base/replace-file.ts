@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { chmod, rm, writeFile } from 'node:fs/promises';
-import { renameFile } from './rename-file.js';
+import { renameFile } from './rename-file.ts';
 
 /** Replaces a file atomically: readers see the old or the new content, even after a crash. */
 export async function replaceFile(

@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 import { nudgeThreadPool } from '@zkl/server/internal/command-line';
-import { hasAbandonedWork } from '../local-cluster/wait-until.js';
-import { COMPLETE_COMMAND } from '../completion/shell-scripts.js';
-import { dieIfFileCallPending } from '../framework/exit-if-hung.js';
-import { PROGRAM_SIGNALS } from '../framework/program-signals.js';
-import { main } from '../main.js';
-import { EXIT_INTERRUPTED, EXIT_OK } from '../output/explain-error.js';
+import { hasAbandonedWork } from '../local-cluster/wait-until.ts';
+import { COMPLETE_COMMAND } from '../completion/shell-scripts.ts';
+import { dieIfFileCallPending } from '../framework/exit-if-hung.ts';
+import { PROGRAM_SIGNALS } from '../framework/program-signals.ts';
+import { main } from '../main.ts';
+import { EXIT_INTERRUPTED, EXIT_OK } from '../output/explain-error.ts';
 
 /** How long the process waits for a file call that a failed command has abandoned. */
 const ABANDONED_CALL_MS = 2_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { batchCommandLine } from './batch-command-line.js';
+import { batchCommandLine } from './batch-command-line.ts';
 
 test.each([
   ['full', 'full'],

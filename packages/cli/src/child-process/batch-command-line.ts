@@ -1,4 +1,4 @@
-import { CommandError } from '../output/explain-error.js';
+import { CommandError } from '../output/explain-error.ts';
 
 /** An argument that neither cmd.exe nor a batch file splits or interprets. */
 const PLAIN = /^[\p{L}\p{N}_+./:@\\-]+$/u;

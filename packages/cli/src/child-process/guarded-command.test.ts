@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { GuardedCommand } from './guarded-command.js';
-import { listFromPs, listProcesses } from './list-processes.js';
+import { GuardedCommand } from './guarded-command.ts';
+import { listFromPs, listProcesses } from './list-processes.ts';
 
 /** Prints its process id, and runs until it receives a signal. */
 const WORKER = `sh -c 'echo $$; exec sleep 600'`;

@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { killProcessTree, send } from './kill-process-tree.js';
-import { listProcesses, type ProcessEntry } from './list-processes.js';
-import { spawnProgram } from './spawn-program.js';
+import { killProcessTree, send } from './kill-process-tree.ts';
+import { listProcesses, type ProcessEntry } from './list-processes.ts';
+import { spawnProgram } from './spawn-program.ts';
 
 /**
  * The guard's shell script. Its argument is the job's marker, and its first input line has the

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
-import { orElse } from '../base/or-else.js';
+import { orElse } from '../base/or-else.ts';
 
 /** A running process. */
 export interface ProcessEntry {

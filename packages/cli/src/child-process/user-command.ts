@@ -3,12 +3,12 @@ import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { redactText, programOf } from '@zkl/client-sdk/internal/tools';
-import type { Output } from '../output/output.js';
-import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
-import { hasTerminal, PROGRAM_SIGNALS, TERMINAL_VARIABLE } from '../framework/program-signals.js';
-import type { TerminationSignals } from '../framework/termination-signals.js';
-import { type CommandEnd, GuardedCommand } from './guarded-command.js';
-import { send } from './kill-process-tree.js';
+import type { Output } from '../output/output.ts';
+import { CommandError, EXIT_FAILED } from '../output/explain-error.ts';
+import { hasTerminal, PROGRAM_SIGNALS, TERMINAL_VARIABLE } from '../framework/program-signals.ts';
+import type { TerminationSignals } from '../framework/termination-signals.ts';
+import { type CommandEnd, GuardedCommand } from './guarded-command.ts';
+import { send } from './kill-process-tree.ts';
 
 /** A terminal sends these signals to its whole foreground process group. */
 const BY_TERMINAL: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT']);
@@ -60,7 +60,7 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   // result of `main` replaces it.
   process.exitCode = EXIT_FAILED;
   using witness =
-    graceMs === undefined ? undefined : (await import('./signal-witness.js')).startSignalWitness(hasGroup);
+    graceMs === undefined ? undefined : (await import('./signal-witness.ts')).startSignalWitness(hasGroup);
   const command = start(words, options, hasGroup);
   let grace: NodeJS.Timeout | undefined;
   let isSignalled = signal.aborted;

@@ -4,7 +4,7 @@
  * process ids, and any later process can find, inspect and stop them.
  */
 export { compareDigests } from '@zkl/client-sdk/inspect';
-export { type MemberStatus } from '../local-cluster/members/member-status.js';
-export type { ClusterMember } from '../local-cluster/members/cluster-member-args.js';
-export { ProcessCluster } from '../local-cluster/process-cluster.js';
-export { openProcessCluster, startProcessCluster } from '../local-cluster/start-process-cluster.js';
+export { type MemberStatus } from '../local-cluster/members/member-status.ts';
+export type { ClusterMember } from '../local-cluster/members/cluster-member-args.ts';
+export { ProcessCluster } from '../local-cluster/process-cluster.ts';
+export { openProcessCluster, startProcessCluster } from '../local-cluster/start-process-cluster.ts';

@@ -2,11 +2,11 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Client, Child } from '@zkl/client-sdk';
 import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
-import type { ValueType } from '../framework/command.js';
-import { joinPath } from '../framework/arguments/znode-paths.js';
-import { escapeName } from '../output/format-value.js';
-import { type Candidate, COMPLETION_TIMEOUT_MS, NAMES_MAX, commonPrefix } from './candidate.js';
-import type { WordRole } from './word-role.js';
+import type { ValueType } from '../framework/command.ts';
+import { joinPath } from '../framework/arguments/znode-paths.ts';
+import { escapeName } from '../output/format-value.ts';
+import { type Candidate, COMPLETION_TIMEOUT_MS, NAMES_MAX, commonPrefix } from './candidate.ts';
+import type { WordRole } from './word-role.ts';
 
 /** Where the values of arguments come from. */
 export interface Sources {

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { commandTable } from '../commands/command-table.js';
-import { handleRequest, type RequestEnvironment } from './handle-request.js';
-import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from './candidate.js';
+import { commandTable } from '../commands/command-table.ts';
+import { handleRequest, type RequestEnvironment } from './handle-request.ts';
+import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from './candidate.ts';
 
 let home: string;
 beforeAll(async () => {

@@ -1,10 +1,10 @@
 import { homedir } from 'node:os';
 import type { Client } from '@zkl/client-sdk';
-import type { CommandSpec } from '../framework/command.js';
-import { continueWord, type Escapes, splitAtCursor, splitWords, type Word } from '../input/split-words.js';
-import type { Candidate } from './candidate.js';
-import { findCandidates, localType } from './find-candidates.js';
-import { roleOf, scanWords, type WordRole } from './word-role.js';
+import type { CommandSpec } from '../framework/command.ts';
+import { continueWord, type Escapes, splitAtCursor, splitWords, type Word } from '../input/split-words.ts';
+import type { Candidate } from './candidate.ts';
+import { findCandidates, localType } from './find-candidates.ts';
+import { roleOf, scanWords, type WordRole } from './word-role.ts';
 
 const POSIX_ESCAPES: Escapes = { "'": {}, '"': { '"': '"', '\\': '\\', $: '$', '`': '`' } };
 const FISH_ESCAPES: Escapes = { "'": { "'": "'", '\\': '\\' }, '"': { '"': '"', '\\': '\\', $: '$' } };

@@ -1,9 +1,9 @@
 import { Option } from 'commander';
-import type { CommandSpec, OptionSpec, ValueType } from '../framework/command.js';
-import { GROUP_SUMMARIES, globalOptions, type ParseOptions } from '../framework/arguments/parse-invocation.js';
-import { nextWordType } from '../framework/transaction/parse-transaction.js';
-import { argumentType, writesAtPath } from '../framework/arguments/znode-paths.js';
-import type { Candidate } from './candidate.js';
+import type { CommandSpec, OptionSpec, ValueType } from '../framework/command.ts';
+import { GROUP_SUMMARIES, globalOptions, type ParseOptions } from '../framework/arguments/parse-invocation.ts';
+import { nextWordType } from '../framework/transaction/parse-transaction.ts';
+import { argumentType, writesAtPath } from '../framework/arguments/znode-paths.ts';
+import type { Candidate } from './candidate.ts';
 
 /** What may stand at the cursor, as far as the command table says. */
 export interface WordRole {

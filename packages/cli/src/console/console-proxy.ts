@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Client } from '@zkl/client-sdk';
-import { relayCall, respond, respondWithError } from './relay-call.js';
+import { relayCall, respond, respondWithError } from './relay-call.ts';
 
 /** Not `localhost`, for which another user could listen on the IPv6 address. */
 const HOST = '127.0.0.1';

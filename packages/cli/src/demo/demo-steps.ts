@@ -1,16 +1,16 @@
 import { type Client, createClient, isZklError } from '@zkl/client-sdk';
-import { describeCatchUp, restartAndCatchUp } from '../local-cluster/restart-and-catch-up.js';
-import { killLeader } from '../local-cluster/kill-leader.js';
+import { describeCatchUp, restartAndCatchUp } from '../local-cluster/restart-and-catch-up.ts';
+import { killLeader } from '../local-cluster/kill-leader.ts';
 import { compareDigests } from '@zkl/client-sdk/inspect';
-import type { ProcessCluster } from '../local-cluster/process-cluster.js';
-import { waitUntil } from '../local-cluster/wait-until.js';
-import { describeEvent } from '../commands/cluster/cluster-fault-commands.js';
-import { rowOf } from '../commands/cluster/cluster-commands.js';
-import { formatCluster } from '../output/cluster-table.js';
-import type { Style } from '../output/style.js';
-import { epochOf, formatZxid } from '../base/format-zxid.js';
-import type { Narrator } from './narrator.js';
-import { audit, WriteLoad } from './write-load.js';
+import type { ProcessCluster } from '../local-cluster/process-cluster.ts';
+import { waitUntil } from '../local-cluster/wait-until.ts';
+import { describeEvent } from '../commands/cluster/cluster-fault-commands.ts';
+import { rowOf } from '../commands/cluster/cluster-commands.ts';
+import { formatCluster } from '../output/cluster-table.ts';
+import type { Style } from '../output/style.ts';
+import { epochOf, formatZxid } from '../base/format-zxid.ts';
+import type { Narrator } from './narrator.ts';
+import { audit, WriteLoad } from './write-load.ts';
 
 /** The context that the steps of the demo share. */
 export interface Scene {

@@ -1,5 +1,5 @@
-import { CommandError } from '../output/explain-error.js';
-import type { Style } from '../output/style.js';
+import { CommandError } from '../output/explain-error.ts';
+import type { Style } from '../output/style.ts';
 
 /** Prints the demo's numbered steps, each followed by its checks. */
 export class Narrator {

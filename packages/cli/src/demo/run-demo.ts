@@ -2,11 +2,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
-import { startProcessCluster } from '../local-cluster/start-process-cluster.js';
-import { Narrator } from './narrator.js';
-import * as story from './demo-steps.js';
-import { EXIT_OK, explainError, formatExplanation } from '../output/explain-error.js';
-import { createStyle, type Style, wantsColors } from '../output/style.js';
+import { startProcessCluster } from '../local-cluster/start-process-cluster.ts';
+import { Narrator } from './narrator.ts';
+import * as story from './demo-steps.ts';
+import { EXIT_OK, explainError, formatExplanation } from '../output/explain-error.ts';
+import { createStyle, type Style, wantsColors } from '../output/style.ts';
 
 /**
  * The unattended demo: real server processes, an election, writes, guesses and reads, the znode

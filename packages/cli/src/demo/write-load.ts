@@ -1,5 +1,5 @@
 import type { Client } from '@zkl/client-sdk';
-import { waitUntil } from '../local-cluster/wait-until.js';
+import { waitUntil } from '../local-cluster/wait-until.ts';
 
 /** Number of concurrent writers. */
 const WRITERS = 16;

@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { Output } from '../output/output.js';
-import { BackgroundJobs } from './background-jobs.js';
-import { aborted } from './command-session.js';
+import { Output } from '../output/output.ts';
+import { BackgroundJobs } from './background-jobs.ts';
+import { aborted } from './command-session.ts';
 
 function setUp() {
   const [out, error] = [new PassThrough(), new PassThrough()];

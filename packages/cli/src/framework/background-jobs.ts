@@ -1,5 +1,5 @@
-import type { Output } from '../output/output.js';
-import { showError } from '../output/show-error.js';
+import type { Output } from '../output/output.ts';
+import { showError } from '../output/show-error.ts';
 
 /** Maximum number of concurrent jobs in one shell. */
 export const JOBS_MAX = 100;

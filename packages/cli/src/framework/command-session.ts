@@ -2,11 +2,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Session } from '@zkl/client-sdk';
 import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
 import { deferredCloseOf } from '@zkl/client-sdk/internal/tools';
-import { hexZxid } from '../base/format-zxid.js';
-import type { OptionSpec } from './command.js';
-import type { OptionValues } from './option-values.js';
-import { type Context, isOver } from './context.js';
-import { sessionTimeout } from './arguments/option-parsers.js';
+import { hexZxid } from '../base/format-zxid.ts';
+import type { OptionSpec } from './command.ts';
+import type { OptionValues } from './option-values.ts';
+import { type Context, isOver } from './context.ts';
+import { sessionTimeout } from './arguments/option-parsers.ts';
 
 /** The `--session-timeout` option of commands that may open a session. */
 export const sessionTimeoutOption = {

@@ -1,5 +1,5 @@
-import type { Context } from './context.js';
-import type { OptionValues } from './option-values.js';
+import type { Context } from './context.ts';
+import type { OptionValues } from './option-values.ts';
 
 /** What an argument or the value of an option is. It decides how the word is completed. */
 export type ValueType =

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises';
-import { CommandError, NO_EFFECT } from '../output/explain-error.js';
-import type { Context } from './context.js';
+import { CommandError, NO_EFFECT } from '../output/explain-error.ts';
+import type { Context } from './context.ts';
 
 /** Whether there is a person at a terminal to ask. */
 export function canConfirm({ shell, output }: Context): boolean {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Client } from '@zkl/client-sdk';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Connection } from './context.js';
+import { Connection } from './context.ts';
 
 test('without endpoints or a local cluster, zkl uses the default address, or names it', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'zkl-default-'));

@@ -8,16 +8,16 @@ import {
   type NodeClientOptions,
   type Session,
 } from '@zkl/client-sdk';
-import { openProcessCluster } from '../local-cluster/start-process-cluster.js';
-import type { ProcessCluster } from '../local-cluster/process-cluster.js';
-import { CLUSTER_FOLDER, findClusterFolder } from '../local-cluster/state/cluster-file.js';
-import { identifyEndpoints } from '../local-cluster/members/identify-endpoints.js';
-import { type ResultMetadata, formatMetadata, jsonMetadata } from '../output/result-metadata.js';
-import type { JsonObject, Output } from '../output/output.js';
-import { CommandError, UsageError } from '../output/explain-error.js';
-import type { BackgroundJobs } from './background-jobs.js';
-import { clientAccess, type CredentialOptions } from './credentials.js';
-import type { TerminationSignals } from './termination-signals.js';
+import { openProcessCluster } from '../local-cluster/start-process-cluster.ts';
+import type { ProcessCluster } from '../local-cluster/process-cluster.ts';
+import { CLUSTER_FOLDER, findClusterFolder } from '../local-cluster/state/cluster-file.ts';
+import { identifyEndpoints } from '../local-cluster/members/identify-endpoints.ts';
+import { type ResultMetadata, formatMetadata, jsonMetadata } from '../output/result-metadata.ts';
+import type { JsonObject, Output } from '../output/output.ts';
+import { CommandError, UsageError } from '../output/explain-error.ts';
+import type { BackgroundJobs } from './background-jobs.ts';
+import { clientAccess, type CredentialOptions } from './credentials.ts';
+import type { TerminationSignals } from './termination-signals.ts';
 
 /** A flag of the command line, and its value. */
 export type Flag = readonly [name: string, value: string];

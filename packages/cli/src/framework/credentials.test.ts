@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { clientAccess } from './credentials.js';
-import { toSettings } from './arguments/resolve-settings.js';
+import { clientAccess } from './credentials.ts';
+import { toSettings } from './arguments/resolve-settings.ts';
 
 const LOCAL = { caFile: 'ca.pem', certFile: 'ops.pem', keyFile: 'ops.key' };
 

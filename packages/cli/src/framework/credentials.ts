@@ -1,6 +1,6 @@
 import type { NodeClientOptions, TlsOptions } from '@zkl/client-sdk';
 import { clientVariable } from '@zkl/client-sdk/internal/tools';
-import { UsageError } from '../output/explain-error.js';
+import { UsageError } from '../output/explain-error.ts';
 
 /** How the command verifies servers, and how it authenticates to them. */
 export interface CredentialOptions extends TlsOptions {

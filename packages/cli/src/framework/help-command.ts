@@ -1,7 +1,7 @@
-import { UsageError } from '../output/explain-error.js';
-import type { Style } from '../output/style.js';
-import { wrap } from '../output/wrap.js';
-import type { CommandSpec } from './command.js';
+import { UsageError } from '../output/explain-error.ts';
+import type { Style } from '../output/style.ts';
+import { wrap } from '../output/wrap.ts';
+import type { CommandSpec } from './command.ts';
 
 /** Creates the `help` command. `table` is a function because the table contains `help` itself. */
 export function helpCommand(table: () => readonly CommandSpec[]): CommandSpec {

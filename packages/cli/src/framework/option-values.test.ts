@@ -1,9 +1,9 @@
 /** The assertions on types are checked by `npm run typecheck`. */
 import { expect, expectTypeOf, it } from 'vitest';
-import { type CommandSpec, defineCommand } from './command.js';
-import { zxid } from './arguments/option-parsers.js';
-import type { OptionValues } from './option-values.js';
-import { parseInvocation } from './arguments/parse-invocation.js';
+import { type CommandSpec, defineCommand } from './command.ts';
+import { zxid } from './arguments/option-parsers.ts';
+import type { OptionValues } from './option-values.ts';
+import { parseInvocation } from './arguments/parse-invocation.ts';
 
 const options = [
   { flags: '-n, --dry-run', summary: '' },

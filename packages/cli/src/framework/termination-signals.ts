@@ -1,6 +1,6 @@
-import { EXIT_INTERRUPTED } from '../output/explain-error.js';
-import { dieIfFileCallPending } from './exit-if-hung.js';
-import { PROGRAM_SIGNALS } from './program-signals.js';
+import { EXIT_INTERRUPTED } from '../output/explain-error.ts';
+import { dieIfFileCallPending } from './exit-if-hung.ts';
+import { PROGRAM_SIGNALS } from './program-signals.ts';
 
 /** The termination signals: Ctrl-C, `kill`, a closed terminal, and Ctrl-\. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const satisfies readonly NodeJS.Signals[];

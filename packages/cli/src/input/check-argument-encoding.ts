@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
-import { UsageError } from '../output/explain-error.js';
+import { UsageError } from '../output/explain-error.ts';
 
 /** On Linux, this file has the raw bytes of the process's arguments. */
 const OWN_COMMAND_LINE = '/proc/self/cmdline';

@@ -1,7 +1,7 @@
 import { fstatSync } from 'node:fs';
 import { finished } from 'node:stream/promises';
 import { setImmediate, setTimeout as delay } from 'node:timers/promises';
-import { UsageError } from '../output/explain-error.js';
+import { UsageError } from '../output/explain-error.ts';
 
 /** How long data may take to appear. Windows reads a pipe in another thread. */
 const FIRST_READ_MS = 50;
@@ -25,7 +25,7 @@ async function mayHaveData(): Promise<boolean> {
   const stats = fstatSync(0);
   // A pipe is never read, because a loop or a shell that shares it would lose its next lines.
   if (stats.isFIFO() && process.platform !== 'win32')
-    return !(await import('./poll-input-pipe.js')).isInputPipeDrained();
+    return !(await import('./poll-input-pipe.ts')).isInputPipeDrained();
   if (stats.isFile()) return stats.size > 0;
   // By exclusion, because on Windows `isFIFO` and `isSocket` are false for a pipe.
   if (stats.isCharacterDevice()) return false;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { continueWord, refuseUnquotedJson, splitWords } from './split-words.js';
+import { continueWord, refuseUnquotedJson, splitWords } from './split-words.ts';
 
 const texts = (line: string): string[] => splitWords(line).words.map(({ text }) => text);
 

@@ -1,4 +1,4 @@
-import { UsageError } from '../output/explain-error.js';
+import { UsageError } from '../output/explain-error.ts';
 
 /** One word of a line: its unquoted text, and the offset of its raw text in the line. */
 export interface Word {

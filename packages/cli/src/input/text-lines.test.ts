@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { requireText, textLines } from './text-lines.js';
+import { requireText, textLines } from './text-lines.ts';
 
 async function* pieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield await Promise.resolve(bytes.subarray(at, at + size));

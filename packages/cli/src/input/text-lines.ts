@@ -3,8 +3,8 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import type { TextDecoder } from 'node:util';
 import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal/tools';
-import { UsageError } from '../output/explain-error.js';
-import { decoderOf, withEncoding } from '../base/decode-text.js';
+import { UsageError } from '../output/explain-error.ts';
+import { decoderOf, withEncoding } from '../base/decode-text.ts';
 
 /** One line of text, without its line terminator. */
 export interface TextLine {

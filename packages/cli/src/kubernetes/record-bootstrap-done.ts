@@ -2,8 +2,8 @@
  * Records outside the volumes that a cluster has served. Pods take their initial cluster state from
  * that record, so after the loss of all volumes they wait for a restore.
  */
-import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.js';
-import { fetchText, refusalReasonIn, type KubernetesApi } from './kubernetes-api.js';
+import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.ts';
+import { fetchText, refusalReasonIn, type KubernetesApi } from './kubernetes-api.ts';
 
 const CODE = 'STARTUP_PROBE_FAILED';
 

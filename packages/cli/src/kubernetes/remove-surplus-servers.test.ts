@@ -1,8 +1,8 @@
 import type { ClusterMembers, Member } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
-import { AccessDenied, type Ordinals } from './kubernetes-api.js';
-import { parsePodAddress } from './pod-address.js';
-import { removeSurplusPods, type ScaleDownOptions } from './remove-surplus-servers.js';
+import { AccessDenied, type Ordinals } from './kubernetes-api.ts';
+import { parsePodAddress } from './pod-address.ts';
+import { removeSurplusPods, type ScaleDownOptions } from './remove-surplus-servers.ts';
 
 const addressOf = (ordinal: number): string => `zkl-${ordinal}.zkl.shop.svc:7001`;
 

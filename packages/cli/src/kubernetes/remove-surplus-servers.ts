@@ -4,10 +4,10 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Client, type Member } from '@zkl/client-sdk';
-import { preferLeadersList } from '../local-cluster/members/leader-member-list.js';
-import { CommandError } from '../output/explain-error.js';
-import { AccessDenied, type Ordinals } from './kubernetes-api.js';
-import { parsePodAddress, type PodAddress } from './pod-address.js';
+import { preferLeadersList } from '../local-cluster/members/leader-member-list.ts';
+import { CommandError } from '../output/explain-error.ts';
+import { AccessDenied, type Ordinals } from './kubernetes-api.ts';
+import { parsePodAddress, type PodAddress } from './pod-address.ts';
 
 const PAUSE_MS = 1_000;
 /** Short, so that a removal is never based on an old reading of `replicas`. */

@@ -1,4 +1,4 @@
-import { ClusterError } from './errors.js';
+import { ClusterError } from './errors.ts';
 
 /** Maximum size of a local cluster. More servers would only compete for the same disk. */
 export const CLUSTER_SIZE_MAX = 15;

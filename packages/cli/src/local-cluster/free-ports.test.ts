@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { findFreePorts, isPortFree } from './free-ports.js';
+import { findFreePorts, isPortFree } from './free-ports.ts';
 
 test('finds different ports that can be listened on, outside of the range of outgoing connections', async () => {
   const ports = await findFreePorts('127.0.0.1', 8);

@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:net';
-import { ClusterError } from './errors.js';
+import { ClusterError } from './errors.ts';
 
 /**
  * Ports are chosen below the ephemeral range (from 32,768 on Linux, 49,152 elsewhere). Otherwise an

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { randomUUID } from 'node:crypto';
 import { type Client, createClient, isZklError } from '@zkl/client-sdk';
-import type { ClusterMember } from './members/cluster-member-args.js';
-import type { ProcessCluster } from './process-cluster.js';
+import type { ClusterMember } from './members/cluster-member-args.ts';
+import type { ProcessCluster } from './process-cluster.ts';
 
 /** One event of a failover. `atMs` is the time since the kill. */
 export type FailoverEvent =

@@ -2,27 +2,27 @@ import { existsSync } from 'node:fs';
 import { rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createClient, type Client } from '@zkl/client-sdk';
-import { CLUSTER_FILE, type ClusterFileMember } from './state/cluster-file.js';
-import { type ClusterState, type Origin, runningMembers } from './state/cluster-state.js';
-import { clientTlsOf, TLS_DIRECTORY, tlsFilesOf, type ClusterTls } from './config/cluster-tls.js';
-import { ClusterError } from './errors.js';
-import { describeExit, describeWait } from './startup-errors.js';
-import { removeGitIgnore } from './state/git-ignore.js';
-import { readMemberStatus, type MemberStatus } from './members/member-status.js';
+import { CLUSTER_FILE, type ClusterFileMember } from './state/cluster-file.ts';
+import { type ClusterState, type Origin, runningMembers } from './state/cluster-state.ts';
+import { clientTlsOf, TLS_DIRECTORY, tlsFilesOf, type ClusterTls } from './config/cluster-tls.ts';
+import { ClusterError } from './errors.ts';
+import { describeExit, describeWait } from './startup-errors.ts';
+import { removeGitIgnore } from './state/git-ignore.ts';
+import { readMemberStatus, type MemberStatus } from './members/member-status.ts';
 import {
   addressOf,
   serverArgs,
   serverEnvironment,
   toMember,
   type ClusterMember,
-} from './members/cluster-member-args.js';
-import { SECRET_FILES, secretArgs } from './config/peer-secret.js';
-import { isPortFree } from './free-ports.js';
-import type { ProcessEnd } from './process/exit-status.js';
-import { isRunning, signalProcess } from './process/process-identity.js';
-import { resizeCluster, type Resized, type ResizeOptions } from './resize.js';
-import { endProcess, endOf, nextLogStart, spawnServer, waitUntilGone, type SpawnedServer } from './server-process.js';
-import { isUnmetInTime, waitUntil, type WaitingOptions } from './wait-until.js';
+} from './members/cluster-member-args.ts';
+import { SECRET_FILES, secretArgs } from './config/peer-secret.ts';
+import { isPortFree } from './free-ports.ts';
+import type { ProcessEnd } from './process/exit-status.ts';
+import { isRunning, signalProcess } from './process/process-identity.ts';
+import { resizeCluster, type Resized, type ResizeOptions } from './resize.ts';
+import { endProcess, endOf, nextLogStart, spawnServer, waitUntilGone, type SpawnedServer } from './server-process.ts';
+import { isUnmetInTime, waitUntil, type WaitingOptions } from './wait-until.ts';
 
 /** Short, so that a server that hangs does not delay the loops that poll all servers. */
 const STATUS_TIMEOUT_MS = 1_000;

@@ -7,16 +7,16 @@
 
 import { rm } from 'node:fs/promises';
 import { createClient, type Client, type ClusterMembers } from '@zkl/client-sdk';
-import { requireClusterSize } from './cluster-size.js';
-import { withClusterLock } from './state/cluster-lock.js';
-import type { ClusterState } from './state/cluster-state.js';
-import { serverTlsFilesOf, withTls, type ClusterTls } from './config/cluster-tls.js';
-import { ClusterError } from './errors.js';
-import { newestList, voterIdsOf } from './members/newest-member-list.js';
-import type { MemberStatus } from './members/member-status.js';
-import { newMember, type ClusterMember } from './members/cluster-member-args.js';
-import { findFreePorts, isPortFree } from './free-ports.js';
-import { waitUntil, type WaitingOptions } from './wait-until.js';
+import { requireClusterSize } from './cluster-size.ts';
+import { withClusterLock } from './state/cluster-lock.ts';
+import type { ClusterState } from './state/cluster-state.ts';
+import { serverTlsFilesOf, withTls, type ClusterTls } from './config/cluster-tls.ts';
+import { ClusterError } from './errors.ts';
+import { newestList, voterIdsOf } from './members/newest-member-list.ts';
+import type { MemberStatus } from './members/member-status.ts';
+import { newMember, type ClusterMember } from './members/cluster-member-args.ts';
+import { findFreePorts, isPortFree } from './free-ports.ts';
+import { waitUntil, type WaitingOptions } from './wait-until.ts';
 
 /** The feature level from which the member list can change. */
 const LEVEL_OF_MEMBERS = 3;

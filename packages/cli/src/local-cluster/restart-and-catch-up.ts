@@ -1,10 +1,10 @@
 import type { ServerStatus } from '@zkl/client-sdk';
-import { newestList, voterIdsOf } from './members/newest-member-list.js';
-import { type LogLine, readLogTail } from './process/server-log.js';
-import type { ProcessCluster } from './process-cluster.js';
-import { nextLogStart } from './server-process.js';
-import { epochOf, formatZxid } from '../base/format-zxid.js';
-import { waitUntil, type WaitingOptions } from './wait-until.js';
+import { newestList, voterIdsOf } from './members/newest-member-list.ts';
+import { type LogLine, readLogTail } from './process/server-log.ts';
+import type { ProcessCluster } from './process-cluster.ts';
+import { nextLogStart } from './server-process.ts';
+import { epochOf, formatZxid } from '../base/format-zxid.ts';
+import { waitUntil, type WaitingOptions } from './wait-until.ts';
 
 /** How long a restarted server that completes a majority may take to serve, in milliseconds. */
 const ELECTION_MS = 15_000;

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readClusterFile, writeClusterFile } from './state/cluster-file.js';
-import { withClusterLock } from './state/cluster-lock.js';
-import { runningMembers } from './state/cluster-state.js';
-import { POLICY_FILE, TLS_DIRECTORY } from './config/cluster-tls.js';
-import { ensurePeerSecret } from './config/peer-secret.js';
+import { readClusterFile, writeClusterFile } from './state/cluster-file.ts';
+import { withClusterLock } from './state/cluster-lock.ts';
+import { runningMembers } from './state/cluster-state.ts';
+import { POLICY_FILE, TLS_DIRECTORY } from './config/cluster-tls.ts';
+import { ensurePeerSecret } from './config/peer-secret.ts';
 
 /**
  * Records the settings before a start. Call it under the cluster lock.

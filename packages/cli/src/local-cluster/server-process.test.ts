@@ -2,7 +2,7 @@ import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { nextLogStart } from './server-process.js';
+import { nextLogStart } from './server-process.ts';
 
 test('a server writes behind what is in its log, and at the front of a new one when that is too large', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'zkl-log-start-'));

@@ -1,13 +1,13 @@
 import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
-import { renameFile } from '../base/rename-file.js';
+import { renameFile } from '../base/rename-file.ts';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/command-line';
-import { ClusterError } from './errors.js';
-import { sizeOf } from './startup-errors.js';
-import type { ProcessEnd } from './process/exit-status.js';
-import { isRunning, signalProcess, spawnIdentified, type ProcessIdentity } from './process/process-identity.js';
-import { findServerProgram } from './process/find-server-program.js';
-import { isUnmetInTime, waitUntil } from './wait-until.js';
+import { ClusterError } from './errors.ts';
+import { sizeOf } from './startup-errors.ts';
+import type { ProcessEnd } from './process/exit-status.ts';
+import { isRunning, signalProcess, spawnIdentified, type ProcessIdentity } from './process/process-identity.ts';
+import { findServerProgram } from './process/find-server-program.ts';
+import { isUnmetInTime, waitUntil } from './wait-until.ts';
 
 /** A log file larger than this is renamed to `<name>.1` the next time its server starts. */
 const LOG_BYTES_MAX = 16 * 1024 * 1024;

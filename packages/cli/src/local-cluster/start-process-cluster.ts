@@ -2,19 +2,19 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Member } from '@zkl/client-sdk';
-import { type ClusterFile, type ClusterFileMember } from './state/cluster-file.js';
-import { requireClusterSize } from './cluster-size.js';
-import { ClusterState, type Origin, runningMembers } from './state/cluster-state.js';
-import { withTls } from './config/cluster-tls.js';
-import { checkAdminAddress, chooseConfigFile, rememberedHint } from './config/config-file.js';
-import { ClusterError } from './errors.js';
-import { identifyDirectory, isSamePlace } from './state/directory-identity.js';
-import { addressOf, newMembers } from './members/cluster-member-args.js';
-import { ensurePeerSecret, isSecretConfigured } from './config/peer-secret.js';
-import { findFreePorts, isPortFree } from './free-ports.js';
-import { ProcessCluster, type ServerArgs } from './process-cluster.js';
-import { prepareRollback } from './roll-back-start.js';
-import { waitUntil, type WaitingOptions } from './wait-until.js';
+import { type ClusterFile, type ClusterFileMember } from './state/cluster-file.ts';
+import { requireClusterSize } from './cluster-size.ts';
+import { ClusterState, type Origin, runningMembers } from './state/cluster-state.ts';
+import { withTls } from './config/cluster-tls.ts';
+import { checkAdminAddress, chooseConfigFile, rememberedHint } from './config/config-file.ts';
+import { ClusterError } from './errors.ts';
+import { identifyDirectory, isSamePlace } from './state/directory-identity.ts';
+import { addressOf, newMembers } from './members/cluster-member-args.ts';
+import { ensurePeerSecret, isSecretConfigured } from './config/peer-secret.ts';
+import { findFreePorts, isPortFree } from './free-ports.ts';
+import { ProcessCluster, type ServerArgs } from './process-cluster.ts';
+import { prepareRollback } from './roll-back-start.ts';
+import { waitUntil, type WaitingOptions } from './wait-until.ts';
 
 /** Options of {@link startProcessCluster}. */
 export interface ProcessClusterOptions extends WaitingOptions {

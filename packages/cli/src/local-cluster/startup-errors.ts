@@ -1,9 +1,9 @@
 import { stat } from 'node:fs/promises';
-import { ClusterError } from './errors.js';
-import type { MemberStatus } from './members/member-status.js';
-import type { ClusterMember } from './members/cluster-member-args.js';
-import { type LogLine, readLogTail } from './process/server-log.js';
-import type { ProcessEnd } from './process/exit-status.js';
+import { ClusterError } from './errors.ts';
+import type { MemberStatus } from './members/member-status.ts';
+import type { ClusterMember } from './members/cluster-member-args.ts';
+import { type LogLine, readLogTail } from './process/server-log.ts';
+import type { ProcessEnd } from './process/exit-status.ts';
 
 /** What the exit codes of `zkl-server` mean. */
 const meanings: Readonly<Record<number, string>> = {

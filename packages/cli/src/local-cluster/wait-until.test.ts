@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { isUnmetInTime, waitUntil } from './wait-until.js';
+import { isUnmetInTime, waitUntil } from './wait-until.ts';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());

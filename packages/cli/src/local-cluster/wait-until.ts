@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { onAbort } from '@zkl/client-sdk/internal/signals';
-import { ClusterError } from './errors.js';
+import { ClusterError } from './errors.ts';
 
 /** How long a poll may continue after the deadline: longer than its requests to servers take. */
 const LATE_MS_MAX = 5_000;

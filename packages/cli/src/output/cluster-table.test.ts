@@ -1,8 +1,8 @@
 import type { ServerStatus } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { formatCluster, jsonServer } from './cluster-table.js';
-import type { ServerRow } from './server-row.js';
-import { createStyle } from './style.js';
+import { formatCluster, jsonServer } from './cluster-table.ts';
+import type { ServerRow } from './server-row.ts';
+import { createStyle } from './style.ts';
 
 const zxid = (12n << 32n) | 1_234_567n;
 

@@ -10,16 +10,16 @@ import {
 import { majorityOf, witnessOfLeader } from '@zkl/console/internal';
 import type { Problem } from '@zkl/console/internal/problems';
 import { rewriteCommandHint, rewriteScriptHint } from '@zkl/server/internal/command-line';
-import { changedList, newestList, voterIdsOf } from '../local-cluster/members/newest-member-list.js';
-import { lagOf } from '../local-cluster/members/member-status.js';
-import { formatProblems } from './problem-list.js';
-import { groupByHistory, statusesOf, type HistoryGroup, type ServerRow } from './server-row.js';
-import type { JsonObject } from './output.js';
-import { countOf } from './stat.js';
-import type { Style } from './style.js';
-import { formatTable } from './table.js';
-import { wrap } from './wrap.js';
-import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
+import { changedList, newestList, voterIdsOf } from '../local-cluster/members/newest-member-list.ts';
+import { lagOf } from '../local-cluster/members/member-status.ts';
+import { formatProblems } from './problem-list.ts';
+import { groupByHistory, statusesOf, type HistoryGroup, type ServerRow } from './server-row.ts';
+import type { JsonObject } from './output.ts';
+import { countOf } from './stat.ts';
+import type { Style } from './style.ts';
+import { formatTable } from './table.ts';
+import { wrap } from './wrap.ts';
+import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.ts';
 
 const head = ['id', 'address', 'pid', 'role', 'member', 'epoch', 'logged', 'committed', 'applied', 'digest', 'lag'];
 

@@ -1,9 +1,9 @@
 import { ZklError } from '@zkl/client-sdk';
 import type { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ClusterError } from '../local-cluster/errors.js';
-import { explainError, formatExplanation, UsageError } from './explain-error.js';
-import { createStyle } from './style.js';
+import { ClusterError } from '../local-cluster/errors.ts';
+import { explainError, formatExplanation, UsageError } from './explain-error.ts';
+import { createStyle } from './style.ts';
 
 const zklError = (init: Partial<ReturnType<typeof errorPartsOf>>): ZklError =>
   new ZklError({ code: 'BAD_VERSION', message: 'it has version 4', outcome: 'rejected', ...init });

@@ -2,11 +2,11 @@ import { isZklError, ZklError } from '@zkl/client-sdk';
 import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { rewriteCommandHint } from '@zkl/server/internal/command-line';
 import { CertificateError } from '@zkl/server/internal/certificates';
-import { ClusterError } from '../local-cluster/errors.js';
-import { showLines } from './format-value.js';
-import type { JsonObject } from './output.js';
-import type { Style } from './style.js';
-import { formatZxid, hexZxid } from '../base/format-zxid.js';
+import { ClusterError } from '../local-cluster/errors.ts';
+import { showLines } from './format-value.ts';
+import type { JsonObject } from './output.ts';
+import type { Style } from './style.ts';
+import { formatZxid, hexZxid } from '../base/format-zxid.ts';
 
 /**
  * Exit codes. An unknown outcome has its own code, 3, because a script must not blindly retry a

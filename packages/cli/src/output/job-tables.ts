@@ -7,11 +7,11 @@ import {
   lastRunOf,
 } from '@zkl/console/internal';
 import type { JobRun, JobStatus } from '@zkl/client-sdk/recipes/schedule';
-import { escapeName } from './format-value.js';
-import type { JsonObject } from './output.js';
-import { formatSpan } from './session-tables.js';
-import type { Style } from './style.js';
-import { formatTable } from './table.js';
+import { escapeName } from './format-value.ts';
+import type { JsonObject } from './output.ts';
+import { formatSpan } from './session-tables.ts';
+import type { Style } from './style.ts';
+import { formatTable } from './table.ts';
 
 /** The table of `zkl schedules`. @param columns - The maximum width; undefined: unlimited. */
 export function formatJobs(jobs: readonly JobStatus[], style: Style, columns?: number): string {

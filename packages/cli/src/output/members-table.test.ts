@@ -1,10 +1,10 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
 import { findProblems } from '@zkl/console/internal/problems';
 import { describe, expect, test } from 'vitest';
-import { formatCluster, jsonServer } from './cluster-table.js';
-import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from './members-table.js';
-import type { ServerRow } from './server-row.js';
-import { createStyle } from './style.js';
+import { formatCluster, jsonServer } from './cluster-table.ts';
+import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from './members-table.ts';
+import type { ServerRow } from './server-row.ts';
+import { createStyle } from './style.ts';
 
 const style = createStyle(false);
 

@@ -1,12 +1,12 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
 import type { Problem } from '@zkl/console/internal/problems';
-import { voterIdsOf } from '../local-cluster/members/newest-member-list.js';
-import type { JsonObject } from './output.js';
-import { countOf } from './stat.js';
-import type { Style } from './style.js';
-import { formatTable } from './table.js';
-import { wrap } from './wrap.js';
-import { hexZxid } from '../base/format-zxid.js';
+import { voterIdsOf } from '../local-cluster/members/newest-member-list.ts';
+import type { JsonObject } from './output.ts';
+import { countOf } from './stat.ts';
+import type { Style } from './style.ts';
+import { formatTable } from './table.ts';
+import { wrap } from './wrap.ts';
+import { hexZxid } from '../base/format-zxid.ts';
 
 const head = ['id', 'address', 'role', 'in sync', 'lag'];
 

@@ -1,11 +1,11 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { jsonValue, escapeName, formatValue } from './format-value.js';
-import { formatMetadata, jsonMetadata } from './result-metadata.js';
-import { Output } from './output.js';
-import { createStyle, wantsColors } from './style.js';
-import { formatTable } from './table.js';
-import { formatZxid } from '../base/format-zxid.js';
+import { jsonValue, escapeName, formatValue } from './format-value.ts';
+import { formatMetadata, jsonMetadata } from './result-metadata.ts';
+import { Output } from './output.ts';
+import { createStyle, wantsColors } from './style.ts';
+import { formatTable } from './table.ts';
+import { formatZxid } from '../base/format-zxid.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const plain = createStyle(false);

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { createStyle, type Style } from './style.js';
-import { fitLines } from './wrap.js';
-import { jsonText } from './format-value.js';
+import { createStyle, type Style } from './style.ts';
+import { fitLines } from './wrap.ts';
+import { jsonText } from './format-value.ts';
 
 /**
  * A value in JSON output. zxids are `0x...` strings, because JSON numbers are exact only to 2^53.

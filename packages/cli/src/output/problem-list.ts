@@ -1,7 +1,7 @@
 import type { NotChecked, Problem } from '@zkl/console/internal/problems';
-import { countOf } from './stat.js';
-import type { Style } from './style.js';
-import { wrap } from './wrap.js';
+import { countOf } from './stat.ts';
+import type { Style } from './style.ts';
+import { wrap } from './wrap.ts';
 
 /** Each problem's message on a line of its own, and below it the name, the remedy and the page. */
 export function formatProblems(problems: readonly Problem[], style: Style, columns = Infinity): string[] {

@@ -1,6 +1,6 @@
-import type { JsonObject } from './output.js';
-import type { Style } from './style.js';
-import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
+import type { JsonObject } from './output.ts';
+import type { Style } from './style.ts';
+import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.ts';
 
 /** Metadata that is printed with every result, to show how the cluster handled the request. */
 export interface ResultMetadata {

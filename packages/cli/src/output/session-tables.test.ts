@@ -1,7 +1,7 @@
 import type { LockEntry, SessionInfo } from '@zkl/client-sdk/inspect';
 import { expect, test } from 'vitest';
-import { formatLocks, formatSessions } from './session-tables.js';
-import { createStyle } from './style.js';
+import { formatLocks, formatSessions } from './session-tables.ts';
+import { createStyle } from './style.ts';
 
 test('a client that lost its stream is disconnected, but not one that never had a stream', () => {
   const table = (name: string, silent: boolean, more: Partial<SessionInfo> = {}): string => {

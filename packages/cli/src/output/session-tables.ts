@@ -1,10 +1,10 @@
 import type { LockEntry, LockInfo, SessionClient, SessionInfo } from '@zkl/client-sdk/inspect';
 import { isDisconnected } from '@zkl/console/internal';
-import { asText, jsonValue, escapeName, formatValue } from './format-value.js';
-import type { JsonObject } from './output.js';
-import type { Style } from './style.js';
-import { formatTable } from './table.js';
-import { hexZxid } from '../base/format-zxid.js';
+import { asText, jsonValue, escapeName, formatValue } from './format-value.ts';
+import type { JsonObject } from './output.ts';
+import type { Style } from './style.ts';
+import { formatTable } from './table.ts';
+import { hexZxid } from '../base/format-zxid.ts';
 
 /** The table shows only the beginning of longer binary data, and of data that servers cut. */
 const DATA_BYTES_SHOWN = 40;

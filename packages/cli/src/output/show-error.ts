@@ -1,5 +1,5 @@
-import { explainError, formatExplanation } from './explain-error.js';
-import type { Output } from './output.js';
+import { explainError, formatExplanation } from './explain-error.ts';
+import type { Output } from './output.ts';
 
 /**
  * Shows an error: what happened, whether a write took effect, what to do.

@@ -1,6 +1,6 @@
 import type { Stat } from '@zkl/client-sdk';
-import type { JsonObject } from './output.js';
-import { formatZxid, hexZxid } from '../base/format-zxid.js';
+import type { JsonObject } from './output.ts';
+import { formatZxid, hexZxid } from '../base/format-zxid.ts';
 
 /** `1 child`, `2 children`. */
 export function countOf(number: number, one: string, many = `${one}s`): string {

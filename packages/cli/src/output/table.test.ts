@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { createStyle } from './style.js';
-import { formatTable } from './table.js';
+import { createStyle } from './style.ts';
+import { formatTable } from './table.ts';
 
 it('aligns a table of 20,000 rows, and leaves out its empty columns', () => {
   const rows = Array.from({ length: 20_000 }, (_, at) => [String(at), '', 'x']);

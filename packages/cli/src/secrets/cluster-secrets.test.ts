@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeCertificates, writeAuthority } from '@zkl/server/internal/certificates';
 import { beforeEach, expect, it } from 'vitest';
-import { renewClusterCertificate, writeClusterSecrets, type ClusterSecretsOptions } from './cluster-secrets.js';
+import { renewClusterCertificate, writeClusterSecrets, type ClusterSecretsOptions } from './cluster-secrets.ts';
 
 let home: string;
 let options: ClusterSecretsOptions;

@@ -10,8 +10,8 @@ import {
   writeAuthority,
   writeCertificate,
 } from '@zkl/server/internal/certificates';
-import { UsageError } from '../output/explain-error.js';
-import { newToken } from './new-token.js';
+import { UsageError } from '../output/explain-error.ts';
+import { newToken } from './new-token.ts';
 
 export interface ClusterSecretsOptions {
   /** The output directory. Everything in it is safe to copy to the servers. */

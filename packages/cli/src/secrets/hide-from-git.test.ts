@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Output } from '../output/output.js';
-import { hideFromGit } from './hide-from-git.js';
+import type { Output } from '../output/output.ts';
+import { hideFromGit } from './hide-from-git.ts';
 
 let root: string;
 const git = (...words: string[]) =>

@@ -1,8 +1,8 @@
 import { appendFile, mkdir, readFile, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { findWorkTree, runGit } from '../base/run-git.js';
-import { escapeName } from '../output/format-value.js';
-import type { Output } from '../output/output.js';
+import { findWorkTree, runGit } from '../base/run-git.ts';
+import { escapeName } from '../output/format-value.ts';
+import type { Output } from '../output/output.ts';
 
 /** The exit code of `git check-ignore` for a file in a repository that no pattern matches. */
 const NOT_IGNORED = 1;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { commandTable } from '../commands/command-table.js';
-import { complete } from './complete.js';
+import { commandTable } from '../commands/command-table.ts';
+import { complete } from './complete.ts';
 
 const offline = { client: () => Promise.reject(new Error('no cluster')), directory: '/' };
 const candidates = async (line: string): Promise<string[]> => (await complete(commandTable, line, offline))[0];

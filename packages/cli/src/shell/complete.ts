@@ -1,7 +1,7 @@
-import type { CommandSpec } from '../framework/command.js';
-import { findCandidates, type Sources } from '../completion/find-candidates.js';
-import { roleOf } from '../completion/word-role.js';
-import { continueWord, splitAtCursor } from '../input/split-words.js';
+import type { CommandSpec } from '../framework/command.ts';
+import { findCandidates, type Sources } from '../completion/find-candidates.ts';
+import { roleOf } from '../completion/word-role.ts';
+import { continueWord, splitAtCursor } from '../input/split-words.ts';
 
 /** The result for readline: the candidates, and the suffix of the line that they replace. */
 export type Completion = [candidates: string[], replaced: string];

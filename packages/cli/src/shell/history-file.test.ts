@@ -8,7 +8,7 @@ import {
   HISTORY_LINES_MAX,
   historyPath,
   loadHistory,
-} from './history-file.js';
+} from './history-file.ts';
 
 let folder: string;
 beforeEach(async () => {

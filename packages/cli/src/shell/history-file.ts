@@ -2,8 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { TextDecoder } from 'node:util';
-import { replaceFile } from '../base/replace-file.js';
-import { decodeText } from '../base/decode-text.js';
+import { replaceFile } from '../base/replace-file.ts';
+import { decodeText } from '../base/decode-text.ts';
 
 /** The number of lines that the history file keeps, and the maximum length of a line. */
 export const HISTORY_LINES_MAX = 1_000;

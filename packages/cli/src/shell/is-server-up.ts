@@ -1,5 +1,5 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
-import { identifyEndpoints } from '../local-cluster/members/identify-endpoints.js';
+import { identifyEndpoints } from '../local-cluster/members/identify-endpoints.ts';
 
 /** A running server responds to a status request within this time, even without a quorum. */
 const ANSWER_TIMEOUT_MS = 2_000;

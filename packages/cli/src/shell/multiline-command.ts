@@ -1,5 +1,5 @@
-import { hasStrayQuote, type SplitLine, splitWords } from '../input/split-words.js';
-import { UsageError } from '../output/explain-error.js';
+import { hasStrayQuote, type SplitLine, splitWords } from '../input/split-words.ts';
+import { UsageError } from '../output/explain-error.ts';
 
 /** Keeps an unclosed quote from holding an endless input in memory. */
 const CHARACTERS_MAX = 64 << 20;

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { AbovePrompt } from './output-above-prompt.js';
+import { AbovePrompt } from './output-above-prompt.ts';
 
 /* eslint-disable no-control-regex -- a terminal is told what to do by control characters */
 

@@ -1,7 +1,7 @@
 import { Writable } from 'node:stream';
 import { clearScreenDown, cursorTo, moveCursor, type Interface } from 'node:readline';
 import type { Interface as PromisesInterface } from 'node:readline/promises';
-import { columnsOf } from '../output/output.js';
+import { columnsOf } from '../output/output.ts';
 
 /** The part of a readline interface that is needed to redraw its line. */
 export type LineEditor = Pick<Interface | PromisesInterface, 'getCursorPos' | 'prompt'>;

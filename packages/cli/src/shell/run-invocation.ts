@@ -1,9 +1,9 @@
-import type { CommandSpec } from '../framework/command.js';
-import { spellHint } from '../framework/hints/format-suggested-command.js';
-import type { Context } from '../framework/context.js';
-import { resolvePaths } from '../framework/arguments/znode-paths.js';
-import { EXIT_OK } from '../output/explain-error.js';
-import { showError } from '../output/show-error.js';
+import type { CommandSpec } from '../framework/command.ts';
+import { spellHint } from '../framework/hints/format-suggested-command.ts';
+import type { Context } from '../framework/context.ts';
+import { resolvePaths } from '../framework/arguments/znode-paths.ts';
+import { EXIT_OK } from '../output/explain-error.ts';
+import { showError } from '../output/show-error.ts';
 
 /** Runs a command and shows its error if it fails. Never throws. @returns The exit code. */
 export async function runCommand(

@@ -1,22 +1,22 @@
-import type { CommandSpec } from '../framework/command.js';
-import { withoutSpelling } from '../framework/hints/format-suggested-command.js';
-import type { Connection, Context, ShellControl, WorkingDirectory } from '../framework/context.js';
-import { requireDashes } from '../framework/arguments/require-double-dash.js';
-import { type Invocation, parseInvocation } from '../framework/arguments/parse-invocation.js';
-import { requireText, textLines } from '../input/text-lines.js';
-import { escapeName } from '../output/format-value.js';
-import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
-import type { Output } from '../output/output.js';
-import { AbovePrompt } from './output-above-prompt.js';
-import { complete } from './complete.js';
-import { appendHistory, HISTORY_LINES_MAX, loadHistory } from './history-file.js';
-import { BackgroundJobs } from '../framework/background-jobs.js';
-import { PendingCommand } from './multiline-command.js';
-import { isUp } from './is-server-up.js';
-import { runCommand } from './run-invocation.js';
-import { showError } from '../output/show-error.js';
-import { refuseUnquotedJson, splitWords } from '../input/split-words.js';
-import { TerminalLines } from './terminal-lines.js';
+import type { CommandSpec } from '../framework/command.ts';
+import { withoutSpelling } from '../framework/hints/format-suggested-command.ts';
+import type { Connection, Context, ShellControl, WorkingDirectory } from '../framework/context.ts';
+import { requireDashes } from '../framework/arguments/require-double-dash.ts';
+import { type Invocation, parseInvocation } from '../framework/arguments/parse-invocation.ts';
+import { requireText, textLines } from '../input/text-lines.ts';
+import { escapeName } from '../output/format-value.ts';
+import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.ts';
+import type { Output } from '../output/output.ts';
+import { AbovePrompt } from './output-above-prompt.ts';
+import { complete } from './complete.ts';
+import { appendHistory, HISTORY_LINES_MAX, loadHistory } from './history-file.ts';
+import { BackgroundJobs } from '../framework/background-jobs.ts';
+import { PendingCommand } from './multiline-command.ts';
+import { isUp } from './is-server-up.ts';
+import { runCommand } from './run-invocation.ts';
+import { showError } from '../output/show-error.ts';
+import { refuseUnquotedJson, splitWords } from '../input/split-words.ts';
+import { TerminalLines } from './terminal-lines.ts';
 
 /** Options of {@link runShell}. */
 export interface ShellOptions {

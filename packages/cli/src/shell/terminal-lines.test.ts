@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
-import { TerminalLines } from './terminal-lines.js';
+import { TerminalLines } from './terminal-lines.ts';
 
 function setUp() {
   const [input, screen] = [new PassThrough(), new PassThrough()];

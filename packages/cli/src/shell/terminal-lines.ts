@@ -1,8 +1,8 @@
 import { createInterface, type Interface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { forgetRows, type LineEditor } from './output-above-prompt.js';
-import type { Completion } from './complete.js';
-import { HISTORY_LINES_MAX } from './history-file.js';
+import { forgetRows, type LineEditor } from './output-above-prompt.ts';
+import type { Completion } from './complete.ts';
+import { HISTORY_LINES_MAX } from './history-file.ts';
 
 /** Options of {@link TerminalLines}. */
 export interface TerminalOptions {

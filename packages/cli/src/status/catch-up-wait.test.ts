@@ -1,7 +1,7 @@
 import type { ServerStatus } from '@zkl/client-sdk';
 import type { ClusterFacts, MemberFacts } from '@zkl/console/internal/problems';
 import { expect, it } from 'vitest';
-import { CatchUpWait } from './catch-up-wait.js';
+import { CatchUpWait } from './catch-up-wait.ts';
 
 interface Look {
   readonly committedZxid?: bigint;

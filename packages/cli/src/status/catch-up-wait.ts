@@ -1,6 +1,6 @@
 import type { ServerStatus } from '@zkl/client-sdk';
 import { indispensableVotersOf, type MemberFacts } from '@zkl/console/internal/problems';
-import type { ClusterStatus } from './read-status.js';
+import type { ClusterStatus } from './read-status.ts';
 
 /**
  * Longer than an overview can be old, so that the second look contains nothing from before the

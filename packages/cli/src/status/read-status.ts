@@ -4,8 +4,8 @@ import { readDataFacts, readOverview, type FullOverview } from '@zkl/client-sdk/
 import { errorPartsOf } from '@zkl/client-sdk/internal/tools';
 import { witnessOfLeader } from '@zkl/console/internal';
 import type { ClusterFacts, MemberFacts } from '@zkl/console/internal/problems';
-import { groupByHistory, statusesOf, type ServerRow } from '../output/server-row.js';
-import { changedList, newestList } from '../local-cluster/members/newest-member-list.js';
+import { groupByHistory, statusesOf, type ServerRow } from '../output/server-row.ts';
+import { changedList, newestList } from '../local-cluster/members/newest-member-list.ts';
 
 /** How long a server that has reported its status may take for a further response. */
 const FOLLOW_UP_TIMEOUT_MS = 2_000;

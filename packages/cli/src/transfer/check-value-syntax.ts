@@ -1,4 +1,4 @@
-import { decodeText } from '../base/decode-text.js';
+import { decodeText } from '../base/decode-text.ts';
 
 /** Describes the syntax error of a value, if it has one. */
 export type SyntaxCheck = (path: string, data: Uint8Array | string, isQuiet?: boolean) => string | undefined;

@@ -1,5 +1,5 @@
 import { holdsAssignment, isBareContainer } from '@zkl/client-sdk/internal/tools';
-import type { Entry } from './subtree-entry.js';
+import type { Entry } from './subtree-entry.ts';
 
 /**
  * The kind of znode that the copy of a container is, or undefined for any other source. A source

@@ -7,7 +7,7 @@
  */
 
 import { isQueueItem } from '@zkl/client-sdk/internal/tools';
-import { type Entry, nameOf, parentOf } from './subtree-entry.js';
+import { type Entry, nameOf, parentOf } from './subtree-entry.ts';
 
 /** The sequence counter of a copied item. */
 export const COPY_MARK = 1;

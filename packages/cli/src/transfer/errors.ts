@@ -1,4 +1,4 @@
-import { CommandError, EXIT_USAGE, NO_EFFECT } from '../output/explain-error.js';
+import { CommandError, EXIT_USAGE, NO_EFFECT } from '../output/explain-error.ts';
 
 /** An export or a directory cannot be used. `place` is such as `app.json, line 3, column 5`. */
 export function invalidInput(place: string, problem: string, hint: string): CommandError {

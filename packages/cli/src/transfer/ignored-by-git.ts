@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
-import { findWorkTree, runGit } from '../base/run-git.js';
+import { findWorkTree, runGit } from '../base/run-git.ts';
 
 const IGNORED = ['ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
 /** A line of a `.gitignore` that matches a name at any depth, such as `*.key`, but not `*`. */

@@ -1,9 +1,9 @@
-import type { SyntaxCheck } from './check-value-syntax.js';
-import { invalidInput, refused } from './errors.js';
-import type { Step } from './plan-changes.js';
-import { Examples } from './print-progress.js';
-import type { Totals } from './run-plan.js';
-import type { TransferOptions } from './transfer-options.js';
+import type { SyntaxCheck } from './check-value-syntax.ts';
+import { invalidInput, refused } from './errors.ts';
+import type { Step } from './plan-changes.ts';
+import { Examples } from './print-progress.ts';
+import type { Totals } from './run-plan.ts';
+import type { TransferOptions } from './transfer-options.ts';
 
 const PROBLEMS_SHOWN_MAX = 10;
 

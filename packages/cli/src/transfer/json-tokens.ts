@@ -1,7 +1,7 @@
 import type { TextDecoder } from 'node:util';
 import { noBreakSpaceHint } from '@zkl/console/internal';
 import type { Token } from 'stream-json/core/parser.js';
-import { decoderOf, withEncoding } from '../base/decode-text.js';
+import { decoderOf, withEncoding } from '../base/decode-text.ts';
 
 export type { Token };
 

@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib';
-import { refused } from './errors.js';
-import { type Destination, pairs } from './plan-changes.js';
-import { Examples } from './print-progress.js';
-import { isSetting, RECIPES } from './protect-recipe-znodes.js';
-import { spooled } from './sorted-spool.js';
-import { Ancestors, type Entry, forEachItem, isSameData, parentOf, toAbsolute, type Tree } from './subtree-entry.js';
+import { refused } from './errors.ts';
+import { type Destination, pairs } from './plan-changes.ts';
+import { Examples } from './print-progress.ts';
+import { isSetting, RECIPES } from './protect-recipe-znodes.ts';
+import { spooled } from './sorted-spool.ts';
+import { Ancestors, type Entry, forEachItem, isSameData, parentOf, toAbsolute, type Tree } from './subtree-entry.ts';
 
 /**
  * Returns the source with `isSuperseded` set where it would set a job's record or a fencing token

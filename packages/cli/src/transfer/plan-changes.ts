@@ -1,5 +1,5 @@
-import { comparePaths, type Entry, isBelow, isSameData, toAbsolute } from './subtree-entry.js';
-import { refused } from './errors.js';
+import { comparePaths, type Entry, isBelow, isSameData, toAbsolute } from './subtree-entry.ts';
+import { refused } from './errors.ts';
 
 /** The state that a plan changes. */
 export interface Destination extends Iterable<Entry> {

@@ -1,11 +1,11 @@
 import { Inspector } from '@zkl/client-sdk/inspect';
-import { callOptions, type Context } from '../framework/context.js';
-import { containerCopyOf } from './container-copy.js';
-import { refused } from './errors.js';
-import type { Step } from './plan-changes.js';
-import { Examples } from './print-progress.js';
-import { SEQUENCE_MAX } from './sequence-counters.js';
-import type { TransferOptions } from './transfer-options.js';
+import { callOptions, type Context } from '../framework/context.ts';
+import { containerCopyOf } from './container-copy.ts';
+import { refused } from './errors.ts';
+import type { Step } from './plan-changes.ts';
+import { Examples } from './print-progress.ts';
+import { SEQUENCE_MAX } from './sequence-counters.ts';
+import type { TransferOptions } from './transfer-options.ts';
 
 /** The feature level from which counters can be advanced, and paths can be longer. */
 const LEVEL_NEEDED = 5;

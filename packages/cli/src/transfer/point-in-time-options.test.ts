@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Context } from '../framework/context.js';
-import { typedZxid } from '../framework/arguments/option-parsers.js';
-import { requirePastZxid } from './point-in-time-options.js';
+import type { Context } from '../framework/context.ts';
+import { typedZxid } from '../framework/arguments/option-parsers.ts';
+import { requirePastZxid } from './point-in-time-options.ts';
 
 /** Checks a zxid on a server that has applied 12:5, in a cluster that has committed 12:7. */
 async function check(text: string): Promise<string[]> {

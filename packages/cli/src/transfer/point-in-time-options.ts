@@ -3,11 +3,11 @@ import { isZklError } from '@zkl/client-sdk';
 import { type ChangeListing, listChanges } from '@zkl/client-sdk/internal/tools';
 import { clockProblem, parseZxidOrTime } from '@zkl/server/internal/command-line';
 import type { Until } from '@zkl/server/backup';
-import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
-import { callOptions, type Context } from '../framework/context.js';
-import type { TypedZxid } from '../framework/arguments/option-parsers.js';
-import { escapeName } from '../output/format-value.js';
-import { UsageError } from '../output/explain-error.js';
+import { counterOf, epochOf, formatZxid, hexZxid } from '../base/format-zxid.ts';
+import { callOptions, type Context } from '../framework/context.ts';
+import type { TypedZxid } from '../framework/arguments/option-parsers.ts';
+import { escapeName } from '../output/format-value.ts';
+import { UsageError } from '../output/explain-error.ts';
 
 /** For a text such as `9:30`, `ambiguity` is the error to throw unless that write exists. */
 export type GivenMoment = Until & { readonly ambiguity?: UsageError };

@@ -1,6 +1,6 @@
-import { escapeName } from '../output/format-value.js';
-import type { Output } from '../output/output.js';
-import { countOf } from '../output/stat.js';
+import { escapeName } from '../output/format-value.ts';
+import type { Output } from '../output/output.ts';
+import { countOf } from '../output/stat.ts';
 
 const PROGRESS_INTERVAL_MS = 2_000;
 const EXAMPLES_MAX = 3;

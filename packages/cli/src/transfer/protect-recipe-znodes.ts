@@ -11,8 +11,8 @@ import {
   listChanges,
   type UndoPolicy,
 } from '@zkl/client-sdk/internal/tools';
-import { callOptions, type Context } from '../framework/context.js';
-import { StandbyItems } from './copied-queue-items.js';
+import { callOptions, type Context } from '../framework/context.ts';
+import { StandbyItems } from './copied-queue-items.ts';
 import {
   Ancestors,
   type Entry,
@@ -23,10 +23,10 @@ import {
   toAbsolute,
   toRelative,
   type Tree,
-} from './subtree-entry.js';
-import { type Destination, pairs } from './plan-changes.js';
-import type { Snapshot } from './read-live-subtree.js';
-import { spooled } from './sorted-spool.js';
+} from './subtree-entry.ts';
+import { type Destination, pairs } from './plan-changes.ts';
+import type { Snapshot } from './read-live-subtree.ts';
+import { spooled } from './sorted-spool.ts';
 
 /** The recipe of an empty parent, which does not show who has used it. */
 export const PARENT = 'parent';

@@ -1,11 +1,11 @@
 import type { LoadedBackup, Moment } from '@zkl/server/backup';
-import { formatZxid } from '../base/format-zxid.js';
-import type { Context } from '../framework/context.js';
-import { CommandError, UsageError } from '../output/explain-error.js';
-import { type Entry, toAbsolute, toRelative } from './subtree-entry.js';
-import { type GivenMoment, toBigint } from './point-in-time-options.js';
-import { sequenceOf } from './sequence-counters.js';
-import type { Snapshot } from './read-live-subtree.js';
+import { formatZxid } from '../base/format-zxid.ts';
+import type { Context } from '../framework/context.ts';
+import { CommandError, UsageError } from '../output/explain-error.ts';
+import { type Entry, toAbsolute, toRelative } from './subtree-entry.ts';
+import { type GivenMoment, toBigint } from './point-in-time-options.ts';
+import { sequenceOf } from './sequence-counters.ts';
+import type { Snapshot } from './read-live-subtree.ts';
 
 type State = LoadedBackup['state'];
 type Znode = Exclude<ReturnType<State['get']>, { kind: 'error' }>;

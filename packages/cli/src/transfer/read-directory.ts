@@ -1,11 +1,11 @@
 import { existsSync, opendirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { decodeIfText, type InvisibleBytes, invisibleBytesOf } from '../base/decode-text.js';
-import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './subtree-entry.js';
-import { invalidInput } from './errors.js';
-import { ignoredByGit } from './ignored-by-git.js';
-import { spooled } from './sorted-spool.js';
+import { decodeIfText, type InvisibleBytes, invisibleBytesOf } from '../base/decode-text.ts';
+import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './subtree-entry.ts';
+import { invalidInput } from './errors.ts';
+import { ignoredByGit } from './ignored-by-git.ts';
+import { spooled } from './sorted-spool.ts';
 
 /** Which files become znodes. */
 export interface FileFilter {

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { readExport } from './read-export.js';
-import { exportText } from './write-export.js';
+import { readExport } from './read-export.ts';
+import { exportText } from './write-export.ts';
 
 async function read(input: string | Buffer, chunkBytes = 65_536) {
   const bytes = Buffer.from(input);

@@ -1,11 +1,11 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { type Entry, isBelow, toAbsolute, type Tree } from './subtree-entry.js';
-import { invalidInput } from './errors.js';
-import { InputProblem, parseJson, type Position, type Token } from './json-tokens.js';
-import { SEQUENCE_MAX } from './sequence-counters.js';
-import { spooled } from './sorted-spool.js';
-import { FORMAT } from './write-export.js';
-import { jsonText } from '../output/format-value.js';
+import { type Entry, isBelow, toAbsolute, type Tree } from './subtree-entry.ts';
+import { invalidInput } from './errors.ts';
+import { InputProblem, parseJson, type Position, type Token } from './json-tokens.ts';
+import { SEQUENCE_MAX } from './sequence-counters.ts';
+import { spooled } from './sorted-spool.ts';
+import { FORMAT } from './write-export.ts';
+import { jsonText } from '../output/format-value.ts';
 
 export interface ReadExportOptions {
   /** What errors call the input: the name of a file, or `standard input`. */

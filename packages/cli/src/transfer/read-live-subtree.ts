@@ -8,14 +8,14 @@
 import { setTimeout } from 'node:timers/promises';
 import { type CallOptions, type ChangeEvent, type Client, isZklError, type Stat, type Watch } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
-import { CommandError } from '../output/explain-error.js';
-import { countOf } from '../output/stat.js';
-import { hexZxid } from '../base/format-zxid.js';
-import { requireNotAfter } from './point-in-time-options.js';
-import { type Entry, parentOf, toAbsolute, toRelative, type Tree } from './subtree-entry.js';
-import { sequenceOf } from './sequence-counters.js';
-import { type Spool, spooled } from './sorted-spool.js';
-import { walk } from './walk-subtree.js';
+import { CommandError } from '../output/explain-error.ts';
+import { countOf } from '../output/stat.ts';
+import { hexZxid } from '../base/format-zxid.ts';
+import { requireNotAfter } from './point-in-time-options.ts';
+import { type Entry, parentOf, toAbsolute, toRelative, type Tree } from './subtree-entry.ts';
+import { sequenceOf } from './sequence-counters.ts';
+import { type Spool, spooled } from './sorted-spool.ts';
+import { walk } from './walk-subtree.ts';
 
 /** A subtree at one zxid. It has no entries if its root did not exist. */
 export interface Snapshot extends Tree {

@@ -1,13 +1,13 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { callOptions, type Context } from '../framework/context.js';
-import { escapeName } from '../output/format-value.js';
-import { CommandError, missingZnodeHint, UsageError } from '../output/explain-error.js';
-import { hexZxid } from '../base/format-zxid.js';
-import { type Entry, toAbsolute } from './subtree-entry.js';
-import { Examples, progress } from './print-progress.js';
-import { isCopiedItem } from './copied-queue-items.js';
-import { findSkippedSequences } from './sequence-counters.js';
-import { readSnapshot, type Snapshot, type SnapshotOptions } from './read-live-subtree.js';
+import { callOptions, type Context } from '../framework/context.ts';
+import { escapeName } from '../output/format-value.ts';
+import { CommandError, missingZnodeHint, UsageError } from '../output/explain-error.ts';
+import { hexZxid } from '../base/format-zxid.ts';
+import { type Entry, toAbsolute } from './subtree-entry.ts';
+import { Examples, progress } from './print-progress.ts';
+import { isCopiedItem } from './copied-queue-items.ts';
+import { findSkippedSequences } from './sequence-counters.ts';
+import { readSnapshot, type Snapshot, type SnapshotOptions } from './read-live-subtree.ts';
 
 /** Checks a path before any long work starts. @throws UsageError */
 export function requirePath(path: string): void {

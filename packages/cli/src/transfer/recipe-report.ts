@@ -1,8 +1,8 @@
-import type { JsonObject } from '../output/output.js';
-import { type Entry, nameOf } from './subtree-entry.js';
-import type { Step } from './plan-changes.js';
-import { PARENT, RECIPES } from './protect-recipe-znodes.js';
-import { Examples } from './print-progress.js';
+import type { JsonObject } from '../output/output.ts';
+import { type Entry, nameOf } from './subtree-entry.ts';
+import type { Step } from './plan-changes.ts';
+import { PARENT, RECIPES } from './protect-recipe-znodes.ts';
+import { Examples } from './print-progress.ts';
 
 /** How many paths of each recipe the JSON result lists. */
 const PATHS_MAX = 1_000;

@@ -1,17 +1,17 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
 import { isQueueItem } from '@zkl/client-sdk/internal/tools';
-import { answer, callOptions, type Context } from '../framework/context.js';
-import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
-import type { JsonObject } from '../output/output.js';
-import { countOf } from '../output/stat.js';
-import { forEachItem, parentOf } from './subtree-entry.js';
-import { isWrite, type Step } from './plan-changes.js';
-import { PlanCheck, type SourceTraits } from './plan-check.js';
-import { Examples, printAll, progress, showNotes } from './print-progress.js';
-import { diffLines, writtenLines } from './show-changes.js';
-import type { Snapshot } from './read-live-subtree.js';
-import { Batcher, writeChanges } from './write-changes.js';
-import type { TransferOptions } from './transfer-options.js';
+import { answer, callOptions, type Context } from '../framework/context.ts';
+import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.ts';
+import type { JsonObject } from '../output/output.ts';
+import { countOf } from '../output/stat.ts';
+import { forEachItem, parentOf } from './subtree-entry.ts';
+import { isWrite, type Step } from './plan-changes.ts';
+import { PlanCheck, type SourceTraits } from './plan-check.ts';
+import { Examples, printAll, progress, showNotes } from './print-progress.ts';
+import { diffLines, writtenLines } from './show-changes.ts';
+import type { Snapshot } from './read-live-subtree.ts';
+import { Batcher, writeChanges } from './write-changes.ts';
+import type { TransferOptions } from './transfer-options.ts';
 
 /** The exit code of `--check` if there are differences. */
 export const EXIT_DIFFERENT = 4;

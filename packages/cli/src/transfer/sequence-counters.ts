@@ -4,8 +4,8 @@
  * entries of a copied queue collide with the old ones, or overtake them.
  */
 
-import { type Entry, isBelow } from './subtree-entry.js';
-import type { Step } from './plan-changes.js';
+import { type Entry, isBelow } from './subtree-entry.ts';
+import type { Step } from './plan-changes.ts';
 
 /** The highest counter that the servers accept. */
 export const SEQUENCE_MAX = 2 ** 31 - 1;

@@ -1,8 +1,8 @@
 import type { structuredPatch } from 'diff';
-import { asText, jsonText, jsonValue, escapeName, formatValue } from '../output/format-value.js';
-import type { Output } from '../output/output.js';
-import type { Style } from '../output/style.js';
-import type { Step } from './plan-changes.js';
+import { asText, jsonText, jsonValue, escapeName, formatValue } from '../output/format-value.ts';
+import type { Output } from '../output/output.ts';
+import type { Style } from '../output/style.ts';
+import type { Step } from './plan-changes.ts';
 
 const DONE: Readonly<Record<string, string>> = {
   create: 'created',

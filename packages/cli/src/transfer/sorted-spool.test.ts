@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { comparePaths } from './subtree-entry.js';
-import { Spool } from './sorted-spool.js';
+import { comparePaths } from './subtree-entry.ts';
+import { Spool } from './sorted-spool.ts';
 
 const path = fc.array(fc.constantFrom('/a', '/a-b', '/a b', '/é'), { maxLength: 3 }).map((names) => names.join(''));
 

@@ -3,8 +3,8 @@ import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
-import { CommandError } from '../output/explain-error.js';
-import { comparePaths } from './subtree-entry.js';
+import { CommandError } from '../output/explain-error.ts';
+import { comparePaths } from './subtree-entry.ts';
 
 interface Item {
   readonly path: string;

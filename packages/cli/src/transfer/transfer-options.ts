@@ -1,7 +1,7 @@
 /** The command-line options that decide how a plan is checked and run. */
-import type { OptionSpec } from '../framework/command.js';
-import { integerIn, zxid } from '../framework/arguments/option-parsers.js';
-import type { OptionValues } from '../framework/option-values.js';
+import type { OptionSpec } from '../framework/command.ts';
+import { integerIn, zxid } from '../framework/arguments/option-parsers.ts';
+import type { OptionValues } from '../framework/option-values.ts';
 
 /** The `--drop-acls` option of `import`, `cp` and `mv`. */
 export const dropAcls = {

@@ -1,5 +1,5 @@
 import { type Client, isZklError, type ReadCallOptions, type Stat } from '@zkl/client-sdk';
-import { toAbsolute } from './subtree-entry.js';
+import { toAbsolute } from './subtree-entry.ts';
 
 export interface WalkOptions {
   readonly withData: boolean;

@@ -1,10 +1,10 @@
 import { type CallOptions, type Client, isZklError, type Transaction } from '@zkl/client-sdk';
 import { IMPLICIT_CONTAINER } from '@zkl/client-sdk/internal/tools';
-import { CommandError } from '../output/explain-error.js';
-import { hexZxid } from '../base/format-zxid.js';
-import { containerCopyOf } from './container-copy.js';
-import { COPY_MARK } from './copied-queue-items.js';
-import type { Step } from './plan-changes.js';
+import { CommandError } from '../output/explain-error.ts';
+import { hexZxid } from '../base/format-zxid.ts';
+import { containerCopyOf } from './container-copy.ts';
+import { COPY_MARK } from './copied-queue-items.ts';
+import type { Step } from './plan-changes.ts';
 
 /** The limits on one transaction, with room for its header. Comparisons count as operations. */
 export const OPERATIONS_MAX = 1_024;

@@ -1,6 +1,6 @@
-import { asText, jsonText } from '../output/format-value.js';
-import type { JsonObject } from '../output/output.js';
-import type { Entry } from './subtree-entry.js';
+import { asText, jsonText } from '../output/format-value.ts';
+import type { JsonObject } from '../output/output.ts';
+import type { Entry } from './subtree-entry.ts';
 
 /** The value of `format`. A file that older releases would misread needs a new one. */
 export const FORMAT = 'zkl-export/1';

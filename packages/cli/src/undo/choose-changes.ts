@@ -1,14 +1,14 @@
 /** `undo` without `--at`: the user chooses from the list. There is no default. */
-import { commandLine } from '../framework/hints/format-suggested-command.js';
-import { askLine, canConfirm } from '../framework/confirm.js';
-import type { Context } from '../framework/context.js';
-import { CommandError, NO_EFFECT, UsageError } from '../output/explain-error.js';
-import { refused } from '../transfer/errors.js';
-import { readSubtree } from '../transfer/read-source.js';
-import { describeLine, lastChangesOf, type Line, selectionOf, showLastChanges } from './changes/show-last-changes.js';
-import { historyGone } from './restore-point.js';
-import { RecentChanges } from './changes/recent-changes.js';
-import { isSelected, type Selection } from './selected-writes.js';
+import { commandLine } from '../framework/hints/format-suggested-command.ts';
+import { askLine, canConfirm } from '../framework/confirm.ts';
+import type { Context } from '../framework/context.ts';
+import { CommandError, NO_EFFECT, UsageError } from '../output/explain-error.ts';
+import { refused } from '../transfer/errors.ts';
+import { readSubtree } from '../transfer/read-source.ts';
+import { describeLine, lastChangesOf, type Line, selectionOf, showLastChanges } from './changes/show-last-changes.ts';
+import { historyGone } from './restore-point.ts';
+import { RecentChanges } from './changes/recent-changes.ts';
+import { isSelected, type Selection } from './selected-writes.ts';
 
 /** @returns Undefined after a dry run without a terminal, which only lists. */
 export async function chooseChanges(

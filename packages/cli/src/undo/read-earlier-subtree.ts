@@ -1,12 +1,12 @@
-import type { Context } from '../framework/context.js';
-import { CommandError } from '../output/explain-error.js';
-import type { Entry } from '../transfer/subtree-entry.js';
-import { refused } from '../transfer/errors.js';
-import { type GivenMoment, requirePast, toBigint } from '../transfer/point-in-time-options.js';
-import { readSubtree, Source } from '../transfer/read-source.js';
-import { spooled } from '../transfer/sorted-spool.js';
-import { earlierZxid, partialNote, reaches } from './restore-point.js';
-import { RecentChanges } from './changes/recent-changes.js';
+import type { Context } from '../framework/context.ts';
+import { CommandError } from '../output/explain-error.ts';
+import type { Entry } from '../transfer/subtree-entry.ts';
+import { refused } from '../transfer/errors.ts';
+import { type GivenMoment, requirePast, toBigint } from '../transfer/point-in-time-options.ts';
+import { readSubtree, Source } from '../transfer/read-source.ts';
+import { spooled } from '../transfer/sorted-spool.ts';
+import { earlierZxid, partialNote, reaches } from './restore-point.ts';
+import { RecentChanges } from './changes/recent-changes.ts';
 
 /**
  * The subtree for `export --at`, as far back as `undo` reaches. A watch from that zxid is tried

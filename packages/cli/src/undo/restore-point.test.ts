@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { RecentChanges } from './changes/recent-changes.js';
-import { unknownParts } from './restore-point.js';
+import type { RecentChanges } from './changes/recent-changes.ts';
+import { unknownParts } from './restore-point.ts';
 
 const zxid = (epoch: bigint, counter: bigint): bigint => (epoch << 32n) | counter;
 

@@ -2,14 +2,14 @@
 import { stat } from 'node:fs/promises';
 import type { ChangeListing } from '@zkl/client-sdk/internal/tools';
 import type { Until } from '@zkl/server/backup';
-import { epochOf, formatZxid, hexZxid } from '../base/format-zxid.js';
-import type { Context } from '../framework/context.js';
-import { commandLine } from '../framework/hints/format-suggested-command.js';
-import { type CommandError, UsageError } from '../output/explain-error.js';
-import { refused } from '../transfer/errors.js';
-import { toBigint } from '../transfer/point-in-time-options.js';
-import { describeLine } from './changes/show-last-changes.js';
-import type { RecentChanges } from './changes/recent-changes.js';
+import { epochOf, formatZxid, hexZxid } from '../base/format-zxid.ts';
+import type { Context } from '../framework/context.ts';
+import { commandLine } from '../framework/hints/format-suggested-command.ts';
+import { type CommandError, UsageError } from '../output/explain-error.ts';
+import { refused } from '../transfer/errors.ts';
+import { toBigint } from '../transfer/point-in-time-options.ts';
+import { describeLine } from './changes/show-last-changes.ts';
+import type { RecentChanges } from './changes/recent-changes.ts';
 
 export const USE_BACKUP =
   "Pass --from with a backup file, a directory of `backup follow`, or a copy of a server's data directory. Make that copy now, before the server trims its log. For a directory, `history <path> -R --from` shows the zxids.";

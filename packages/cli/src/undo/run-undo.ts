@@ -1,23 +1,23 @@
 import { stat } from 'node:fs/promises';
 import type { ChangeListing } from '@zkl/client-sdk/internal/tools';
-import { formatZxid, hexZxid } from '../base/format-zxid.js';
-import { canConfirm } from '../framework/confirm.js';
-import type { Context } from '../framework/context.js';
-import { escapeName } from '../output/format-value.js';
-import { commandLine } from '../framework/hints/format-suggested-command.js';
-import { UsageError } from '../output/explain-error.js';
-import { refused } from '../transfer/errors.js';
-import { parseMoment, requirePast } from '../transfer/point-in-time-options.js';
-import { pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
-import { readSubtree, requirePath } from '../transfer/read-source.js';
-import { EXIT_DIFFERENT } from '../transfer/run-plan.js';
-import type { TransferOptions } from '../transfer/transfer-options.js';
-import { showLastChanges } from './changes/show-last-changes.js';
-import { chooseChanges } from './choose-changes.js';
-import { earlierZxid, reaches, requireFile, unknownParts } from './restore-point.js';
-import { LoggedChanges } from './changes/logged-changes.js';
-import { describeUndo, readClusterName } from './restore/confirmation.js';
-import { RecentChanges } from './changes/recent-changes.js';
+import { formatZxid, hexZxid } from '../base/format-zxid.ts';
+import { canConfirm } from '../framework/confirm.ts';
+import type { Context } from '../framework/context.ts';
+import { escapeName } from '../output/format-value.ts';
+import { commandLine } from '../framework/hints/format-suggested-command.ts';
+import { UsageError } from '../output/explain-error.ts';
+import { refused } from '../transfer/errors.ts';
+import { parseMoment, requirePast } from '../transfer/point-in-time-options.ts';
+import { pathInBackup, readBackupSubtree } from '../transfer/read-backup.ts';
+import { readSubtree, requirePath } from '../transfer/read-source.ts';
+import { EXIT_DIFFERENT } from '../transfer/run-plan.ts';
+import type { TransferOptions } from '../transfer/transfer-options.ts';
+import { showLastChanges } from './changes/show-last-changes.ts';
+import { chooseChanges } from './choose-changes.ts';
+import { earlierZxid, reaches, requireFile, unknownParts } from './restore-point.ts';
+import { LoggedChanges } from './changes/logged-changes.ts';
+import { describeUndo, readClusterName } from './restore/confirmation.ts';
+import { RecentChanges } from './changes/recent-changes.ts';
 import {
   isRevert,
   isSelected,
@@ -26,9 +26,9 @@ import {
   requireChanges,
   requireWrites,
   undoHint,
-} from './selected-writes.js';
-import { type EarlierTree, targetOf } from './restore/target-tree.js';
-import { writeUndo } from './restore/write-undo.js';
+} from './selected-writes.ts';
+import { type EarlierTree, targetOf } from './restore/target-tree.ts';
+import { writeUndo } from './restore/write-undo.ts';
 
 /** The options of `undo`. */
 export interface UndoOptions extends Pick<TransferOptions, 'dryRun' | 'hideValues' | 'dropAcls'> {

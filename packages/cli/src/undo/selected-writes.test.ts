@@ -1,8 +1,8 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { expect, it } from 'vitest';
-import type { Change } from './rules/decide-znode-state.js';
-import { revert } from './rules/revert-writes.js';
-import { parseAuthors, requireChanges, requireWrites } from './selected-writes.js';
+import type { Change } from './rules/decide-znode-state.ts';
+import { revert } from './rules/revert-writes.ts';
+import { parseAuthors, requireChanges, requireWrites } from './selected-writes.ts';
 
 const LISTING: ChangeListing = {
   changes: [6n, 7n].map((zxid) => ({ zxid, author: zxid * 10n }) as PastChange),

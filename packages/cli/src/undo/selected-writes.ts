@@ -1,10 +1,10 @@
 /** The writes that the user has named. `undo` takes back these, and never chooses others. */
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
-import { hexZxid } from '../base/format-zxid.js';
-import { commandLine } from '../framework/hints/format-suggested-command.js';
-import type { Context } from '../framework/context.js';
-import { UsageError } from '../output/explain-error.js';
-import { refused } from '../transfer/errors.js';
+import { hexZxid } from '../base/format-zxid.ts';
+import { commandLine } from '../framework/hints/format-suggested-command.ts';
+import type { Context } from '../framework/context.ts';
+import { UsageError } from '../output/explain-error.ts';
+import { refused } from '../transfer/errors.ts';
 
 /** The writes after `at`, up to and including `to`, of the clients in `by`. */
 export interface Selection {

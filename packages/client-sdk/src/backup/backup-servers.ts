@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CallOptions } from '../base/api/call-options.js';
-import type { Client } from '../client/api/client.js';
-import { isZklError, type ZklError } from '../base/api/zkl-error.js';
-import type { Caller } from '../engine/caller.js';
-import { backoffMs } from '../base/backoff.js';
-import type { ClusterAccess } from '../engine/cluster-access.js';
-import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { badArguments } from '../base/options/validate.js';
-import { awaitHousekeeping, CallContext } from '../transport/errors/call-context.js';
-import { attemptsOfRead, interruptedError } from '../transport/errors/call-failure.js';
+import type { CallOptions } from '../base/api/call-options.ts';
+import type { Client } from '../client/api/client.ts';
+import { isZklError, type ZklError } from '../base/api/zkl-error.ts';
+import type { Caller } from '../engine/caller.ts';
+import { backoffMs } from '../base/backoff.ts';
+import type { ClusterAccess } from '../engine/cluster-access.ts';
+import type { Endpoint } from '../engine/cluster/endpoint.ts';
+import { badArguments } from '../base/options/validate.ts';
+import { awaitHousekeeping, CallContext } from '../transport/errors/call-context.ts';
+import { attemptsOfRead, interruptedError } from '../transport/errors/call-failure.ts';
 
 /** Chooses the server to download a backup from, preferring followers to the leader. */
 export class BackupServers {

@@ -1,9 +1,9 @@
 import { BackupService, type ReadLogResponse } from '@zkl/protocol';
-import type { Client } from '../client/api/client.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import { historyText } from '../engine/cluster/reported-identity.js';
-import { BackupServers } from './backup-servers.js';
-import { saveBackup } from './save-backup.js';
+import type { Client } from '../client/api/client.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import { historyText } from '../engine/cluster/reported-identity.ts';
+import { BackupServers } from './backup-servers.ts';
+import { saveBackup } from './save-backup.ts';
 
 /**
  * Adapts a client to the source that `followCluster` from `@zkl/server/backup` expects. The

@@ -6,8 +6,8 @@ import { basename, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { FileTrace } from '@zkl/dev-tools/file-trace';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { pathTarget, streamTarget, type SavedBackup, type Target } from './backup-target.js';
-import type { BackupMetadata } from './download.js';
+import { pathTarget, streamTarget, type SavedBackup, type Target } from './backup-target.ts';
+import type { BackupMetadata } from './download.ts';
 
 let folder: string;
 beforeEach(async () => void (folder = await mkdtemp(join(tmpdir(), 'zkl-keep-'))));

@@ -2,11 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import { open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
-import { ZklError } from '../base/api/zkl-error.js';
-import { badArguments } from '../base/options/validate.js';
-import type { BackupMetadata } from './download.js';
-import { makePrivateDirectory } from './private-directory.js';
-import { renameFile } from './rename-file.js';
+import { ZklError } from '../base/api/zkl-error.ts';
+import { badArguments } from '../base/options/validate.ts';
+import type { BackupMetadata } from './download.ts';
+import { makePrivateDirectory } from './private-directory.ts';
+import { renameFile } from './rename-file.ts';
 
 /** The part of a Node.js `Writable` that a backup needs. */
 export interface BackupStream {

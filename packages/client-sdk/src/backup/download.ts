@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { BackupService, type BackupRequestSchema, type BackupResponse } from '@zkl/protocol';
-import type { CallOptions } from '../base/api/call-options.js';
-import { ZklError } from '../base/api/zkl-error.js';
-import type { ClusterAccess } from '../engine/cluster-access.js';
-import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { historyText } from '../engine/cluster/reported-identity.js';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { ZklError } from '../base/api/zkl-error.ts';
+import type { ClusterAccess } from '../engine/cluster-access.ts';
+import type { Endpoint } from '../engine/cluster/endpoint.ts';
+import { historyText } from '../engine/cluster/reported-identity.ts';
 
 /** The metadata of a backup. */
 export interface BackupMetadata {

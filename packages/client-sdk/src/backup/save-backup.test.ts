@@ -7,9 +7,9 @@ import { PassThrough, Writable } from 'node:stream';
 import { FileTrace } from '@zkl/dev-tools/file-trace';
 import type { BackupRequest, ReadLogResponse } from '@zkl/protocol';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { createClient, type Client, type NodeClientOptions } from '../index.js';
-import { refusal, TestCluster } from '../testing/test-cluster.js';
-import { backupSource, saveBackup } from './index.js';
+import { createClient, type Client, type NodeClientOptions } from '../index.ts';
+import { refusal, TestCluster } from '../testing/test-cluster.ts';
+import { backupSource, saveBackup } from './index.ts';
 
 const CONTENT = Buffer.from('two pages');
 const SHA256 = createHash('sha256').update(CONTENT).digest();

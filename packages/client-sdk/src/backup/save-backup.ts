@@ -1,12 +1,12 @@
-import type { CallOptions } from '../base/api/call-options.js';
-import type { Client } from '../client/api/client.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import { checkSetupArguments, checkCallOptions } from '../base/options/call-arguments.js';
-import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { badArguments, flag, describeValue, integerOption } from '../base/options/validate.js';
-import { BackupServers } from './backup-servers.js';
-import { pathTarget, streamTarget, type BackupStream, type SavedBackup, type Target } from './backup-target.js';
-import { download } from './download.js';
+import type { CallOptions } from '../base/api/call-options.ts';
+import type { Client } from '../client/api/client.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import { checkSetupArguments, checkCallOptions } from '../base/options/call-arguments.ts';
+import type { Endpoint } from '../engine/cluster/endpoint.ts';
+import { badArguments, flag, describeValue, integerOption } from '../base/options/validate.ts';
+import { BackupServers } from './backup-servers.ts';
+import { pathTarget, streamTarget, type BackupStream, type SavedBackup, type Target } from './backup-target.ts';
+import { download } from './download.ts';
 
 /** Options of {@link saveBackup}. `timeoutMs` applies to each page, not to the whole backup. */
 export interface SaveBackupOptions extends CallOptions {

@@ -2,13 +2,13 @@ import { toBinary, type DescMethod, type DescMethodBiDiStreaming } from '@bufbui
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { AuthService, ClusterService, ErrorDetailSchema, HistoryService, SessionService } from '@zkl/protocol/lean';
 import { InspectService } from '@zkl/protocol/lean-inspect';
-import type { Client } from '../client/api/client.js';
-import { ENDED } from '../transport/channel/call-results.js';
-import type { ChannelStream, Refusal, StreamEnd } from '../transport/channel/channel.js';
-import type { Caller } from '../engine/caller.js';
-import type { ClusterAccess } from '../engine/cluster-access.js';
-import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { isTlsFailure, ownRefusal } from '../transport/errors/call-failure.js';
+import type { Client } from '../client/api/client.ts';
+import { ENDED } from '../transport/channel/call-results.ts';
+import type { ChannelStream, Refusal, StreamEnd } from '../transport/channel/channel.ts';
+import type { Caller } from '../engine/caller.ts';
+import type { ClusterAccess } from '../engine/cluster-access.ts';
+import type { Endpoint } from '../engine/cluster/endpoint.ts';
+import { isTlsFailure, ownRefusal } from '../transport/errors/call-failure.ts';
 
 /** How often the members and the leader are looked up while calls pass, in milliseconds. */
 const DISCOVERY_MS = 1_000;

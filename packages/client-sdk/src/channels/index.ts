@@ -13,7 +13,7 @@ export type {
   StreamListener,
   UnaryMethod,
   UnaryResult,
-} from '../transport/channel/channel.js';
-export { createClientOver } from '../client/create-client-over.js';
-export type { ClientBounds } from '../base/options/client-bounds.js';
-export { Relay, unauthorizedError, type ConnectErrorJson } from './browser-call-relay.js';
+} from '../transport/channel/channel.ts';
+export { createClientOver } from '../client/create-client-over.ts';
+export type { ClientBounds } from '../base/options/client-bounds.ts';
+export { Relay, unauthorizedError, type ConnectErrorJson } from './browser-call-relay.ts';

@@ -2,8 +2,8 @@
 import { connect as connectTcp } from 'node:net';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createClient, isZklError, type Client, type ClientOptions, type ZklError } from '../index.js';
-import { refusal, TestCluster } from '../testing/test-cluster.js';
+import { createClient, isZklError, type Client, type ClientOptions, type ZklError } from '../index.ts';
+import { refusal, TestCluster } from '../testing/test-cluster.ts';
 import { Code } from '@connectrpc/connect';
 
 const delay = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

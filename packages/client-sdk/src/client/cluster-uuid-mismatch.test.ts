@@ -7,10 +7,10 @@ import {
   type ClientLogger,
   type HistoryChange,
   type ZklError,
-} from '../index.js';
-import { StreamServer } from '../testing/fake-stream-server.js';
-import { TestCluster } from '../testing/test-cluster.js';
-import { createClientOver } from './create-client-over.js';
+} from '../index.ts';
+import { StreamServer } from '../testing/fake-stream-server.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
+import { createClientOver } from './create-client-over.ts';
 
 const first = new Uint8Array(16).fill(0x11);
 const second = new Uint8Array(16).fill(0x22);

@@ -1,4 +1,4 @@
-import { INTERNALS, type Internals } from './internals.js';
+import { INTERNALS, type Internals } from './internals.ts';
 
 /** Awaits the result of a function of the application, inside an update. */
 type AwaitCallback = <R>(result: R | Promise<R>) => Promise<R>;

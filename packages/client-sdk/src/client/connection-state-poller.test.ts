@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { makeError } from '../base/api/zkl-error.js';
-import type { ClientState } from './api/client.js';
-import { StatePoller } from './connection-state-poller.js';
-import { Diagnostics } from '../engine/shared/background-diagnostics.js';
+import { makeError } from '../base/api/zkl-error.ts';
+import type { ClientState } from './api/client.ts';
+import { StatePoller } from './connection-state-poller.ts';
+import { Diagnostics } from '../engine/shared/background-diagnostics.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,8 +1,8 @@
-import { isZklError } from '../base/api/zkl-error.js';
-import { StateFeed } from './session/state-feed.js';
-import type { ClientState } from './api/client.js';
-import { backgroundTimeout, ProcessHold } from '../base/runtime/keep-process-alive.js';
-import type { Diagnostics } from '../engine/shared/background-diagnostics.js';
+import { isZklError } from '../base/api/zkl-error.ts';
+import { StateFeed } from './session/state-feed.ts';
+import type { ClientState } from './api/client.ts';
+import { backgroundTimeout, ProcessHold } from '../base/runtime/keep-process-alive.ts';
+import type { Diagnostics } from '../engine/shared/background-diagnostics.ts';
 
 /** The delay between a successful poll and the next, in milliseconds. */
 const ASK_EVERY_MS = 2_000;

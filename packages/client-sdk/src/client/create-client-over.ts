@@ -1,12 +1,12 @@
-import type { OpenChannel } from '../transport/channel/channel.js';
-import type { ClientBounds } from '../base/options/client-bounds.js';
-import type { ClientOptions } from '../base/api/client-options.js';
-import { resolveOptions } from '../engine/shared/resolve-options.js';
-import { STREAMING } from '../engine/stream/connection/node-streaming-parts.js';
-import type { Client } from './api/client.js';
-import { INTERNALS } from './internals.js';
-import { pollMembersWhileIdle } from './poll-members.js';
-import { ZklClient } from './zkl-client.js';
+import type { OpenChannel } from '../transport/channel/channel.ts';
+import type { ClientBounds } from '../base/options/client-bounds.ts';
+import type { ClientOptions } from '../base/api/client-options.ts';
+import { resolveOptions } from '../engine/shared/resolve-options.ts';
+import { STREAMING } from '../engine/stream/connection/node-streaming-parts.ts';
+import type { Client } from './api/client.ts';
+import { INTERNALS } from './internals.ts';
+import { pollMembersWhileIdle } from './poll-members.ts';
+import { ZklClient } from './zkl-client.ts';
 
 /** The reason why a client with a custom transport cannot use `zkl+srv://`. */
 export const NOT_ON_TCP = {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { startScriptedSession, track } from '../testing/scripted-cluster.js';
-import { advance, DELETED, refused } from '../testing/scripted-stream.js';
+import { startScriptedSession, track } from '../testing/scripted-cluster.ts';
+import { advance, DELETED, refused } from '../testing/scripted-stream.ts';
 
 async function start() {
   const { cluster, client, session } = await startScriptedSession();

@@ -4,14 +4,14 @@
  * in the cluster, once its owner has left it and all its holdings have been released.
  */
 import { SessionService } from '@zkl/protocol/lean';
-import { isZklError } from '../base/api/zkl-error.js';
-import { backoffMs } from '../base/backoff.js';
-import { backgroundTimeout } from '../base/runtime/keep-process-alive.js';
-import { onAbort } from '../base/signals/on-abort.js';
-import type { Caller } from '../engine/caller.js';
-import { Handover } from '../engine/handover.js';
-import { keepAliveOf } from '../engine/stream/connection/keep-alive-request.js';
-import { pollMembers } from './poll-members.js';
+import { isZklError } from '../base/api/zkl-error.ts';
+import { backoffMs } from '../base/backoff.ts';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.ts';
+import { onAbort } from '../base/signals/on-abort.ts';
+import type { Caller } from '../engine/caller.ts';
+import { Handover } from '../engine/handover.ts';
+import { keepAliveOf } from '../engine/stream/connection/keep-alive-request.ts';
+import { pollMembers } from './poll-members.ts';
 
 /** At least an hour of outage, after which one more session timeout hardly matters. */
 const ATTEMPTS_MAX = 3_600;

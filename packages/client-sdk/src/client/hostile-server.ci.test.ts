@@ -6,8 +6,8 @@ import { createServer as createHttp1Server } from 'node:http';
 import { createServer as createHttp2Server, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createTcpServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { createClient, isZklError, type Client, type ClientOptions, type ZklError } from '../index.js';
-import { TestCluster } from '../testing/test-cluster.js';
+import { createClient, isZklError, type Client, type ClientOptions, type ZklError } from '../index.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
 
 const cleanups: (() => Promise<void> | void)[] = [];
 

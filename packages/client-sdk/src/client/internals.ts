@@ -1,11 +1,11 @@
-import { badArguments } from '../base/options/validate.js';
-import type { Caller } from '../engine/caller.js';
-import type { ClientStreams } from '../engine/client-streams.js';
-import type { ClientObserver } from '../engine/shared/client-observer.js';
-import type { Diagnostics } from '../engine/shared/background-diagnostics.js';
-import type { Turn } from '../engine/stream/connection/stream-lock-waiters.js';
-import type { Drain } from '../engine/work/shutdown-drain.js';
-import type { DeferredClose } from './deferred-close.js';
+import { badArguments } from '../base/options/validate.ts';
+import type { Caller } from '../engine/caller.ts';
+import type { ClientStreams } from '../engine/client-streams.ts';
+import type { ClientObserver } from '../engine/shared/client-observer.ts';
+import type { Diagnostics } from '../engine/shared/background-diagnostics.ts';
+import type { Turn } from '../engine/stream/connection/stream-lock-waiters.ts';
+import type { Drain } from '../engine/work/shutdown-drain.ts';
+import type { DeferredClose } from './deferred-close.ts';
 
 /** The release of this package. A patch release must not change {@link Internals}. */
 export const RELEASE = '0.14';

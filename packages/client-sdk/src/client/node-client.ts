@@ -1,13 +1,13 @@
-import type { CloseOptions } from '../base/options/close-options.js';
-import type { ResolvedOptions } from '../engine/shared/resolve-options.js';
-import { STREAMING } from '../engine/stream/connection/node-streaming-parts.js';
-import { HAS_ASYNC_CONTEXT } from '../engine/work/async-task-context.js';
-import { WriteOrigins } from '../engine/stream/writes/write-task-attribution.js';
-import type { OpenChannel } from '../transport/channel/channel.js';
-import type { ExitGuard } from '../transport/node/flush-on-exit.js';
-import { INTERNALS } from './internals.js';
-import { pollMembersWhileIdle } from './poll-members.js';
-import { ZklClient } from './zkl-client.js';
+import type { CloseOptions } from '../base/options/close-options.ts';
+import type { ResolvedOptions } from '../engine/shared/resolve-options.ts';
+import { STREAMING } from '../engine/stream/connection/node-streaming-parts.ts';
+import { HAS_ASYNC_CONTEXT } from '../engine/work/async-task-context.ts';
+import { WriteOrigins } from '../engine/stream/writes/write-task-attribution.ts';
+import type { OpenChannel } from '../transport/channel/channel.ts';
+import type { ExitGuard } from '../transport/node/flush-on-exit.ts';
+import { INTERNALS } from './internals.ts';
+import { pollMembersWhileIdle } from './poll-members.ts';
+import { ZklClient } from './zkl-client.ts';
 
 /** The client for Node.js, whose process can exit before `close` has finished. */
 export class NodeClient extends ZklClient {

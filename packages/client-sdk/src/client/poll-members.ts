@@ -1,9 +1,9 @@
-import { backgroundTimeout } from '../base/runtime/keep-process-alive.js';
-import { onAbort } from '../base/signals/on-abort.js';
-import type { Caller } from '../engine/caller.js';
-import type { ClusterAccess } from '../engine/cluster-access.js';
-import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { historyText } from '../engine/cluster/reported-identity.js';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.ts';
+import { onAbort } from '../base/signals/on-abort.ts';
+import type { Caller } from '../engine/caller.ts';
+import type { ClusterAccess } from '../engine/cluster-access.ts';
+import type { Endpoint } from '../engine/cluster/endpoint.ts';
+import { historyText } from '../engine/cluster/reported-identity.ts';
 
 /** How long a client hears from no server before it asks for the members, in milliseconds. */
 const QUIET_MS = 8_000;

@@ -1,8 +1,8 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { ProcessHold } from '../base/runtime/keep-process-alive.js';
-import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
-import { advance, DONE, WATCHING } from '../testing/scripted-stream.js';
-import { INTERNALS } from './internals.js';
+import { ProcessHold } from '../base/runtime/keep-process-alive.ts';
+import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.ts';
+import { advance, DONE, WATCHING } from '../testing/scripted-stream.ts';
+import { INTERNALS } from './internals.ts';
 
 const holds = new Set<ProcessHold>();
 const mayExit = (): boolean => holds.size === 0;

@@ -6,32 +6,32 @@
  */
 
 import { ClusterService } from '@zkl/protocol/lean';
-import type { OpenChannel } from '../transport/channel/channel.js';
-import { toServerInfo } from '../engine/codec/cluster-codec.js';
-import type { CallOptions } from '../base/api/call-options.js';
-import { requireServerId, TIMEOUT_MS_MAX, type ResolvedOptions } from '../engine/shared/resolve-options.js';
-import type { HistoryChange } from '../engine/cluster/cluster-uuids.js';
-import type { Route } from '../engine/cluster/router.js';
-import { openSession } from './session/open-session.js';
-import type { Session, SessionOptions } from './api/session.js';
-import type { ZklSession } from './session/zkl-session.js';
-import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
-import { graceMsOf, type CloseOptions } from '../base/options/close-options.js';
-import { promiseTry } from '../base/promises/promise-try.js';
-import { Caller } from '../engine/caller.js';
-import type { Client, ClientState, ClusterApi, RegisterApi } from './api/client.js';
-import type { ConnectOptions } from '../base/api/call-options.js';
-import type { ServerInfo } from '../base/api/cluster-results.js';
-import { Cluster } from './calls/cluster.js';
-import { ClusterAccess } from '../engine/cluster-access.js';
-import type { Streaming } from '../engine/stream/connection/node-streaming-parts.js';
-import { createInternals, INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from './internals.js';
-import { StatePoller } from './connection-state-poller.js';
-import { Register } from './calls/register.js';
-import { ZklCalls } from './calls/zkl-calls.js';
-import { closedError } from '../engine/work/shutdown-drain.js';
-import { Listeners } from '../engine/shared/listeners.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
+import type { OpenChannel } from '../transport/channel/channel.ts';
+import { toServerInfo } from '../engine/codec/cluster-codec.ts';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { requireServerId, TIMEOUT_MS_MAX, type ResolvedOptions } from '../engine/shared/resolve-options.ts';
+import type { HistoryChange } from '../engine/cluster/cluster-uuids.ts';
+import type { Route } from '../engine/cluster/router.ts';
+import { openSession } from './session/open-session.ts';
+import type { Session, SessionOptions } from './api/session.ts';
+import type { ZklSession } from './session/zkl-session.ts';
+import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.ts';
+import { graceMsOf, type CloseOptions } from '../base/options/close-options.ts';
+import { promiseTry } from '../base/promises/promise-try.ts';
+import { Caller } from '../engine/caller.ts';
+import type { Client, ClientState, ClusterApi, RegisterApi } from './api/client.ts';
+import type { ConnectOptions } from '../base/api/call-options.ts';
+import type { ServerInfo } from '../base/api/cluster-results.ts';
+import { Cluster } from './calls/cluster.ts';
+import { ClusterAccess } from '../engine/cluster-access.ts';
+import type { Streaming } from '../engine/stream/connection/node-streaming-parts.ts';
+import { createInternals, INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from './internals.ts';
+import { StatePoller } from './connection-state-poller.ts';
+import { Register } from './calls/register.ts';
+import { ZklCalls } from './calls/zkl-calls.ts';
+import { closedError } from '../engine/work/shutdown-drain.ts';
+import { Listeners } from '../engine/shared/listeners.ts';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.ts';
 
 /**
  * How long `close` waits for the sessions to close, in milliseconds. After that they are left to

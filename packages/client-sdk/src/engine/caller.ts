@@ -1,22 +1,22 @@
 import type { ClientCommand, Query, Reply } from '@zkl/wire';
-import { toZxid } from '../base/zxid.js';
-import { isZklError, type ZklError } from '../base/api/zkl-error.js';
-import type { CallOptions } from '../base/api/call-options.js';
-import { zxid } from '../base/options/validate.js';
-import type { HistoryChange } from './cluster/cluster-uuids.js';
-import type { Traffic } from './cluster/connection-pair.js';
-import { OperationPipeline } from './stream/operation-pipeline.js';
-import { endedError } from './stream/operation-errors.js';
-import type { PipelineSession } from './stream/pipeline-session.js';
-import type { Origin } from './shared/pipeline-operation.js';
-import type { ReadCallOptions } from '../base/api/call-options.js';
-import type { ClusterAccess } from './cluster-access.js';
-import { checkConsistency } from '../base/options/read-options.js';
-import { problemError } from './shared/background-diagnostics.js';
-import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
-import { backgroundTimeout } from '../base/runtime/keep-process-alive.js';
-import type { Problem } from '../transport/errors/call-failure.js';
-import { Handover } from './handover.js';
+import { toZxid } from '../base/zxid.ts';
+import { isZklError, type ZklError } from '../base/api/zkl-error.ts';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { zxid } from '../base/options/validate.ts';
+import type { HistoryChange } from './cluster/cluster-uuids.ts';
+import type { Traffic } from './cluster/connection-pair.ts';
+import { OperationPipeline } from './stream/operation-pipeline.ts';
+import { endedError } from './stream/operation-errors.ts';
+import type { PipelineSession } from './stream/pipeline-session.ts';
+import type { Origin } from './shared/pipeline-operation.ts';
+import type { ReadCallOptions } from '../base/api/call-options.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+import { checkConsistency } from '../base/options/read-options.ts';
+import { problemError } from './shared/background-diagnostics.ts';
+import { TIMEOUT_MS_MAX } from './shared/resolve-options.ts';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.ts';
+import type { Problem } from '../transport/errors/call-failure.ts';
+import { Handover } from './handover.ts';
 
 /** The stream of each client's `excludeAbandonedWrites`, shared because thousands may wait. */
 const asides = new WeakMap<

@@ -1,7 +1,7 @@
 import type { Query, Reply } from '@zkl/wire';
-import type { ReadCallOptions } from '../base/api/call-options.js';
-import { toExistsResult } from './codec/results.js';
-import type { Origin } from './shared/pipeline-operation.js';
+import type { ReadCallOptions } from '../base/api/call-options.ts';
+import { toExistsResult } from './codec/results.ts';
+import type { Origin } from './shared/pipeline-operation.ts';
 
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */
 interface Caller {

@@ -7,26 +7,26 @@
 
 import type { DescMessage } from '@bufbuild/protobuf';
 import { ClusterService, type Member } from '@zkl/protocol/lean';
-import { CallContext } from '../transport/errors/call-context.js';
-import { attemptsOfRead, interruptedError } from '../transport/errors/call-failure.js';
-import { UnaryCall, type UnaryCallOptions } from './cluster/unary-call.js';
-import type { UnaryRequest, ReplyView } from './cluster/unary-request.js';
-import type { OpenChannel } from '../transport/channel/channel.js';
-import type { CallOptions } from '../base/api/call-options.js';
-import { requireTimeout, type ResolvedOptions } from './shared/resolve-options.js';
-import { badArguments } from '../base/options/validate.js';
-import { Discovery } from './cluster/discovery.js';
-import type { Endpoint } from './cluster/endpoint.js';
-import { ClusterUuids } from './cluster/cluster-uuids.js';
-import { Router, type Route } from './cluster/router.js';
-import type { Traffic } from './cluster/connection-pair.js';
-import { toZxid } from '../base/zxid.js';
-import type { Streaming } from './stream/connection/node-streaming-parts.js';
-import type { PipelineDependencies } from './stream/connection/pipeline-dependencies.js';
-import type { PipelineSession } from './stream/pipeline-session.js';
-import { SeenZxid } from './stream/seen-zxid.js';
-import type { SharedWindow } from './stream/shared-send-window.js';
-import { ClientActivity } from './stream/pipeline-progress.js';
+import { CallContext } from '../transport/errors/call-context.ts';
+import { attemptsOfRead, interruptedError } from '../transport/errors/call-failure.ts';
+import { UnaryCall, type UnaryCallOptions } from './cluster/unary-call.ts';
+import type { UnaryRequest, ReplyView } from './cluster/unary-request.ts';
+import type { OpenChannel } from '../transport/channel/channel.ts';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { requireTimeout, type ResolvedOptions } from './shared/resolve-options.ts';
+import { badArguments } from '../base/options/validate.ts';
+import { Discovery } from './cluster/discovery.ts';
+import type { Endpoint } from './cluster/endpoint.ts';
+import { ClusterUuids } from './cluster/cluster-uuids.ts';
+import { Router, type Route } from './cluster/router.ts';
+import type { Traffic } from './cluster/connection-pair.ts';
+import { toZxid } from '../base/zxid.ts';
+import type { Streaming } from './stream/connection/node-streaming-parts.ts';
+import type { PipelineDependencies } from './stream/connection/pipeline-dependencies.ts';
+import type { PipelineSession } from './stream/pipeline-session.ts';
+import { SeenZxid } from './stream/seen-zxid.ts';
+import type { SharedWindow } from './stream/shared-send-window.ts';
+import { ClientActivity } from './stream/pipeline-progress.ts';
 
 /**
  * The state that all pipelines of a client share. It also runs the calls about the cluster itself,

@@ -1,10 +1,10 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
-import { INTERNALS } from '../client/internals.js';
-import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
-import { ABSENT, advance, DELETED, WATCHING } from '../testing/scripted-stream.js';
-import { WriteOrigins } from './stream/writes/write-task-attribution.js';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.ts';
+import { INTERNALS } from '../client/internals.ts';
+import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.ts';
+import { ABSENT, advance, DELETED, WATCHING } from '../testing/scripted-stream.ts';
+import { WriteOrigins } from './stream/writes/write-task-attribution.ts';
 
 const LIMIT_MS = 2_500;
 

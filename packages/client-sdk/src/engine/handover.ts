@@ -7,14 +7,14 @@
  *
  * A write that was given up has no reply to wait for, so its exclusion precedes the handover.
  */
-import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
-import { TIMER_MS_MAX } from '../base/signals/join-signals.js';
-import { onAbort } from '../base/signals/on-abort.js';
-import type { ClusterAccess } from './cluster-access.js';
-import type { Exclusions } from './stream/writes/exclusions.js';
-import type { PipelineProgress } from './stream/pipeline-progress.js';
-import type { WatchProgress } from './stream/watches/watch-progress.js';
-import type { FunctionRun } from './work/async-task-context.js';
+import { TIMEOUT_MS_MAX } from './shared/resolve-options.ts';
+import { TIMER_MS_MAX } from '../base/signals/join-signals.ts';
+import { onAbort } from '../base/signals/on-abort.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+import type { Exclusions } from './stream/writes/exclusions.ts';
+import type { PipelineProgress } from './stream/pipeline-progress.ts';
+import type { WatchProgress } from './stream/watches/watch-progress.ts';
+import type { FunctionRun } from './work/async-task-context.ts';
 
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */
 interface Caller {

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { ClientsState, ListClientsResponseSchema } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { missingClientsNotes, toClientList } from './clients.js';
+import { missingClientsNotes, toClientList } from './clients.ts';
 
 it('adds up the servers, puts the busiest owner first, and says whose clients are missing', () => {
   const quiet = { address: '10.0.0.1', watches: 1, sessions: 1, attachedSessions: 1 };

@@ -1,5 +1,5 @@
 import { ClientsState, type ListClientsResponse } from '@zkl/protocol/lean-inspect';
-import { fieldsOf } from '../engine/codec/cluster-codec.js';
+import { fieldsOf } from '../engine/codec/cluster-codec.ts';
 
 /** What one owner holds and does. An owner is a caller, or an address for `anyone`. */
 export interface ClientUsage {

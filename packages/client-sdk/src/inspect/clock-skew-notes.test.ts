@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { clockNotes } from './clock-skew-notes.js';
+import { clockNotes } from './clock-skew-notes.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { findDeadlocks } from './deadlocks.js';
-import type { LockEntry, LockInfo } from './session-types.js';
+import { findDeadlocks } from './deadlocks.ts';
+import type { LockEntry, LockInfo } from './session-types.ts';
 
 function lock(path: string, holders: number[], waiters: number[]): LockInfo {
   const entries = (ids: number[]) =>

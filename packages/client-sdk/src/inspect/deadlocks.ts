@@ -1,4 +1,4 @@
-import type { LockEntry, LockInfo } from './session-types.js';
+import type { LockEntry, LockInfo } from './session-types.ts';
 
 type Holder = Pick<LockEntry, 'sessionId' | 'mode' | 'waitsFor'>;
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Client } from '../client/api/client.js';
-import { findRedlockParents } from './find-held-lock.js';
+import type { Client } from '../client/api/client.ts';
+import { findRedlockParents } from './find-held-lock.ts';
 
 test('the search lists each level at once, and 32 znodes at most', async () => {
   const levels: string[][] = [];

@@ -1,11 +1,11 @@
 /** Finds the held lock that a tool would break by deleting or moving znodes. */
 import { parseEntryName } from '@zkl/wire/internal';
-import type { CallOptions } from '../base/api/call-options.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import { joinSignals } from '../base/signals/join-signals.js';
-import type { Client } from '../client/api/client.js';
-import { Inspector } from './inspector.js';
-import type { LockInfo } from './session-types.js';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import { joinSignals } from '../base/signals/join-signals.ts';
+import type { Client } from '../client/api/client.ts';
+import { Inspector } from './inspector.ts';
+import type { LockInfo } from './session-types.ts';
 
 /** The servers have no index for what the search finds, so it must not delay a delete much. */
 const SEARCH_TIMEOUT_MS = 2_000;

@@ -7,19 +7,19 @@ import {
   type LockEntry as ProtoEntry,
   type SessionInfo as ProtoSession,
 } from '@zkl/protocol/lean-inspect';
-import type { CallOptions } from '../base/api/call-options.js';
-import { pause } from '../recipes/internal/retry.js';
-import type { Client } from '../client/api/client.js';
-import { isZklError, makeError } from '../base/api/zkl-error.js';
-import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
-import type { Caller } from '../engine/caller.js';
-import type { ClusterAccess } from '../engine/cluster-access.js';
-import { requireHeader } from '../engine/cluster/unary-request.js';
-import { fieldsOf } from '../engine/codec/cluster-codec.js';
-import { badArguments, flag, describeValue, integerOption, zxid } from '../base/options/validate.js';
-import { toClientList, type ClientList } from './clients.js';
-import type { AttributesPage, ListAttributesOptions, Overview, ZnodeDescription } from './overview-types.js';
-import { toOverview } from './overview.js';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { pause } from '../recipes/internal/retry.ts';
+import type { Client } from '../client/api/client.ts';
+import { isZklError, makeError } from '../base/api/zkl-error.ts';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.ts';
+import type { Caller } from '../engine/caller.ts';
+import type { ClusterAccess } from '../engine/cluster-access.ts';
+import { requireHeader } from '../engine/cluster/unary-request.ts';
+import { fieldsOf } from '../engine/codec/cluster-codec.ts';
+import { badArguments, flag, describeValue, integerOption, zxid } from '../base/options/validate.ts';
+import { toClientList, type ClientList } from './clients.ts';
+import type { AttributesPage, ListAttributesOptions, Overview, ZnodeDescription } from './overview-types.ts';
+import { toOverview } from './overview.ts';
 import type {
   EndSessionOptions,
   ListLocksOptions,
@@ -29,7 +29,7 @@ import type {
   LockPage,
   SessionInfo,
   SessionPage,
-} from './session-types.js';
+} from './session-types.ts';
 
 const { overview, listClients, listSessions, listLocks, describeZnode, listAttributes, endSession } =
   InspectService.method;

@@ -7,12 +7,12 @@ import {
   type PastChange as ProtoChange,
 } from '@zkl/protocol/lean-inspect';
 import type { ChangeType } from '@zkl/wire';
-import type { CallOptions } from '../base/api/call-options.js';
+import type { CallOptions } from '../base/api/call-options.ts';
 
-import type { Client } from '../client/api/client.js';
-import type { Caller } from '../engine/caller.js';
-import type { Endpoint } from '../engine/cluster/endpoint.js';
-import { ignoreIfDown } from '../transport/errors/ignore-if-down.js';
+import type { Client } from '../client/api/client.ts';
+import type { Caller } from '../engine/caller.ts';
+import type { Endpoint } from '../engine/cluster/endpoint.ts';
+import { ignoreIfDown } from '../transport/errors/ignore-if-down.ts';
 
 /** The timeout for other servers, which may have a longer change history. */
 const OTHER_TIMEOUT_MS = 2_000;

@@ -1,11 +1,11 @@
 /** Finds scheduled jobs with the server's own scan, so tools list what the metrics count. */
 import { Consistency } from '@zkl/protocol/lean';
 import { InspectService, type ListJobsResponse } from '@zkl/protocol/lean-inspect';
-import type { CallOptions, ReadOptions } from '../base/api/call-options.js';
-import type { Client } from '../client/api/client.js';
-import type { Caller } from '../engine/caller.js';
-import { readJob, SCHEDULES_PATH } from '../recipes/schedule/record/job-znodes.js';
-import { jobStatusOf, type JobStatus } from '../recipes/schedule/admin/job-status.js';
+import type { CallOptions, ReadOptions } from '../base/api/call-options.ts';
+import type { Client } from '../client/api/client.ts';
+import type { Caller } from '../engine/caller.ts';
+import { readJob, SCHEDULES_PATH } from '../recipes/schedule/record/job-znodes.ts';
+import { jobStatusOf, type JobStatus } from '../recipes/schedule/admin/job-status.ts';
 
 /** How many jobs are read concurrently. */
 const READS_MAX = 100;

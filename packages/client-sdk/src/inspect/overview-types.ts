@@ -1,5 +1,5 @@
-import type { CallOptions } from '../base/api/call-options.js';
-import type { ClusterLevel, Member, ServerRole, ServerStatus } from '../base/api/cluster-results.js';
+import type { CallOptions } from '../base/api/call-options.ts';
+import type { ClusterLevel, Member, ServerRole, ServerStatus } from '../base/api/cluster-results.ts';
 
 /** A server started or stopped serving. */
 export interface RoleChange {

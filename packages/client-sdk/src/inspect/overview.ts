@@ -1,13 +1,13 @@
 import { MemberRole } from '@zkl/protocol/lean';
 import type { MemberReport, OverviewResponse } from '@zkl/protocol/lean-inspect';
-import type { LevelMember, Member, ServerStatus } from '../base/api/cluster-results.js';
-import { MalformedReply, requireHeader } from '../engine/cluster/unary-request.js';
-import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../engine/codec/cluster-codec.js';
-import { toClusterLevel } from '../engine/codec/level-codec.js';
-import { clockNotes } from './clock-skew-notes.js';
-import type { DigestComparison, MemberOverview, Note, Overview } from './overview-types.js';
-import type { Finding } from './facts/diagnosis-types.js';
-import { securityNotes } from './security-notes.js';
+import type { LevelMember, Member, ServerStatus } from '../base/api/cluster-results.ts';
+import { MalformedReply, requireHeader } from '../engine/cluster/unary-request.ts';
+import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../engine/codec/cluster-codec.ts';
+import { toClusterLevel } from '../engine/codec/level-codec.ts';
+import { clockNotes } from './clock-skew-notes.ts';
+import type { DigestComparison, MemberOverview, Note, Overview } from './overview-types.ts';
+import type { Finding } from './facts/diagnosis-types.ts';
+import { securityNotes } from './security-notes.ts';
 
 export function toOverview(reply: OverviewResponse): Overview {
   if (reply.memberList === undefined) throw new MalformedReply('The reply has no member list');

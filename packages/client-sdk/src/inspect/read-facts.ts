@@ -1,12 +1,12 @@
 import { InspectService, type CheckDataResponse, type OverviewResponse } from '@zkl/protocol/lean-inspect';
-import type { CallOptions } from '../base/api/call-options.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import type { Client } from '../client/api/client.js';
-import type { Caller } from '../engine/caller.js';
-import type { Overview } from './overview-types.js';
-import { toOverview } from './overview.js';
-import type { DataFacts, ServerReport } from './facts/diagnosis-types.js';
-import { lostLeadershipsOf } from './facts/leader-step-downs.js';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import type { Client } from '../client/api/client.ts';
+import type { Caller } from '../engine/caller.ts';
+import type { Overview } from './overview-types.ts';
+import { toOverview } from './overview.ts';
+import type { DataFacts, ServerReport } from './facts/diagnosis-types.ts';
+import { lostLeadershipsOf } from './facts/leader-step-downs.ts';
 
 const { overview, checkData } = InspectService.method;
 

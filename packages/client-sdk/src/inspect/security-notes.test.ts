@@ -1,6 +1,6 @@
-import type { SecurityStatus } from '../index.js';
+import type { SecurityStatus } from '../index.ts';
 import { expect, it } from 'vitest';
-import { securityNotes } from './security-notes.js';
+import { securityNotes } from './security-notes.ts';
 
 const PLAIN = {
   policyDigest: '',

@@ -1,8 +1,8 @@
-import type { ServerStatus } from '../base/api/cluster-results.js';
-import type { SecurityStatus } from '../base/api/credentials.js';
-import type { Note } from './overview-types.js';
-import type { Finding } from './facts/diagnosis-types.js';
-import { THRESHOLDS } from './facts/thresholds.js';
+import type { ServerStatus } from '../base/api/cluster-results.ts';
+import type { SecurityStatus } from '../base/api/credentials.ts';
+import type { Note } from './overview-types.ts';
+import type { Finding } from './facts/diagnosis-types.ts';
+import { THRESHOLDS } from './facts/thresholds.ts';
 
 type Server = Pick<ServerStatus, 'serverId' | 'security'>;
 

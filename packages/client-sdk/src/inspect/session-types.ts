@@ -1,4 +1,4 @@
-import type { CallOptions } from '../base/api/call-options.js';
+import type { CallOptions } from '../base/api/call-options.ts';
 
 /** The client that attached a session last. */
 export interface SessionClient {

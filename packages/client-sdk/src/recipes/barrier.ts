@@ -1,19 +1,19 @@
-import type { Calls } from '../client/api/calls.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import { flag, onlyKnown } from '../base/options/validate.js';
-import type { AcquireOptions } from './internal/ownership/holding.js';
-import { RECIPE_CALL_OPTIONS, removeOwn, type OwnZnode } from './internal/ownership/own-znode.js';
-import { waitLimitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
-import type { WatchEvent } from '../base/api/watch.js';
-import type { CreateResult } from '../base/api/results.js';
-import { SEND_CREATE, type AnyCreate, type Send } from '../base/call-markers/send-create.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
-import { afterHandovers, handOver, recipeWrite, takeOver } from './internal/handover.js';
-import { checkArguments } from '../base/options/call-arguments.js';
-import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/reword-error.js';
+import type { Calls } from '../client/api/calls.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import { flag, onlyKnown } from '../base/options/validate.ts';
+import type { AcquireOptions } from './internal/ownership/holding.ts';
+import { RECIPE_CALL_OPTIONS, removeOwn, type OwnZnode } from './internal/ownership/own-znode.ts';
+import { waitLimitOf, reasonOf, untilEvent } from './internal/until-aborted.ts';
+import type { WatchEvent } from '../base/api/watch.ts';
+import type { CreateResult } from '../base/api/results.ts';
+import { SEND_CREATE, type AnyCreate, type Send } from '../base/call-markers/send-create.ts';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.ts';
+import { afterHandovers, handOver, recipeWrite, takeOver } from './internal/handover.ts';
+import { checkArguments } from '../base/options/call-arguments.ts';
+import { requirePath } from '../base/options/path.ts';
+import { failAs } from './internal/reword-error.ts';
 
-export type { AcquireOptions } from './internal/ownership/holding.js';
+export type { AcquireOptions } from './internal/ownership/holding.ts';
 
 const PERSISTENT = { mode: 'persistent', [SEND_CREATE]: onlyIfAbsent } as const;
 

@@ -1,10 +1,10 @@
 import { TTL_MS_MAX } from '@zkl/wire';
-import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
-import type { Calls } from '../client/api/calls.js';
-import type { CallOptions } from '../base/api/call-options.js';
-import { badArguments, integerOption } from '../base/options/validate.js';
-import { createClaim } from './internal/create-ttl-claim.js';
-import { failAs } from './internal/reword-error.js';
+import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.ts';
+import type { Calls } from '../client/api/calls.ts';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { badArguments, integerOption } from '../base/options/validate.ts';
+import { createClaim } from './internal/create-ttl-claim.ts';
+import { failAs } from './internal/reword-error.ts';
 
 /** Options of {@link claim}. The deadline `timeoutMs` applies to each request to the cluster. */
 export interface ClaimOptions extends CallOptions {

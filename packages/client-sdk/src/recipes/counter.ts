@@ -1,9 +1,9 @@
-import type { Calls } from '../client/api/calls.js';
-import type { ReadCallOptions } from '../base/api/call-options.js';
-import { type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
-import type { TypedNode, TypedValue, UpdateOptions, UpdateResult } from '../client/typed-znode/typed-node.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import { checkArguments, refuseArguments, copyOptions } from '../base/options/call-arguments.js';
+import type { Calls } from '../client/api/calls.ts';
+import type { ReadCallOptions } from '../base/api/call-options.ts';
+import { type Codec, type StandardSchema } from '../client/typed-znode/codec.ts';
+import type { TypedNode, TypedValue, UpdateOptions, UpdateResult } from '../client/typed-znode/typed-node.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import { checkArguments, refuseArguments, copyOptions } from '../base/options/call-arguments.ts';
 
 const integers: Codec<bigint> = {
   encode: (value) => String(value),

@@ -1,21 +1,21 @@
-import type { Session } from '../client/api/session.js';
-import { joinSignals } from '../base/signals/join-signals.js';
-import { Contender } from './lock-queue/contender.js';
-import type { AcquireOptions } from './internal/ownership/holding.js';
-import { RECIPE_CALL_OPTIONS } from './internal/ownership/own-znode.js';
-import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
-import { handOver, takeOver } from './internal/handover.js';
-import { requirePath } from '../base/options/path.js';
-import { badArguments, describeValue } from '../base/options/validate.js';
-import { checkArguments } from '../base/options/call-arguments.js';
-import type { Stat } from '../base/api/results.js';
-import { helpOpen } from './double-barrier/opening.js';
-import { admitLatecomers, followRound } from './double-barrier/round.js';
-import { readState, type BarrierCall } from './double-barrier/state.js';
-import { CALL, MARK, MEMBERS, PREFIX } from './double-barrier/znode-layout.js';
-import { rewordError } from './internal/reword-error.js';
+import type { Session } from '../client/api/session.ts';
+import { joinSignals } from '../base/signals/join-signals.ts';
+import { Contender } from './lock-queue/contender.ts';
+import type { AcquireOptions } from './internal/ownership/holding.ts';
+import { RECIPE_CALL_OPTIONS } from './internal/ownership/own-znode.ts';
+import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.ts';
+import { handOver, takeOver } from './internal/handover.ts';
+import { requirePath } from '../base/options/path.ts';
+import { badArguments, describeValue } from '../base/options/validate.ts';
+import { checkArguments } from '../base/options/call-arguments.ts';
+import type { Stat } from '../base/api/results.ts';
+import { helpOpen } from './double-barrier/opening.ts';
+import { admitLatecomers, followRound } from './double-barrier/round.ts';
+import { readState, type BarrierCall } from './double-barrier/state.ts';
+import { CALL, MARK, MEMBERS, PREFIX } from './double-barrier/znode-layout.ts';
+import { rewordError } from './internal/reword-error.ts';
 
-export type { AcquireOptions } from './internal/ownership/holding.js';
+export type { AcquireOptions } from './internal/ownership/holding.ts';
 
 /** The part of a participant in a round that has begun. */
 interface Round {

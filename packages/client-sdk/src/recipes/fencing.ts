@@ -1,17 +1,17 @@
-import type { Calls } from '../client/api/calls.js';
-import type { DataInput } from '../base/api/call-options.js';
-import { makeError, type ZklError } from '../base/api/zkl-error.js';
-import type { StepResult, Transaction } from '../base/api/transaction.js';
-import type { GetResult } from '../base/api/results.js';
-import { badArguments, describeValue } from '../base/options/validate.js';
-import { decodeText } from '../engine/codec/znode-data.js';
-import { INTERNALS } from '../client/internals.js';
-import { internalsOf } from './internal/internals-of.js';
-import { compoundWrite } from '../client/compound-write.js';
-import { checkArguments } from '../base/options/call-arguments.js';
-import { TOKEN } from './fencing/znode-layout.js';
-import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/reword-error.js';
+import type { Calls } from '../client/api/calls.ts';
+import type { DataInput } from '../base/api/call-options.ts';
+import { makeError, type ZklError } from '../base/api/zkl-error.ts';
+import type { StepResult, Transaction } from '../base/api/transaction.ts';
+import type { GetResult } from '../base/api/results.ts';
+import { badArguments, describeValue } from '../base/options/validate.ts';
+import { decodeText } from '../engine/codec/znode-data.ts';
+import { INTERNALS } from '../client/internals.ts';
+import { internalsOf } from './internal/internals-of.ts';
+import { compoundWrite } from '../client/compound-write.ts';
+import { checkArguments } from '../base/options/call-arguments.ts';
+import { TOKEN } from './fencing/znode-layout.ts';
+import { requirePath } from '../base/options/path.ts';
+import { failAs } from './internal/reword-error.ts';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {

@@ -1,17 +1,17 @@
-import type { Calls } from '../client/api/calls.js';
-import type { Session } from '../client/api/session.js';
-import type { Mirror } from '../base/api/mirror.js';
-import { openMirrorWithRetry } from './internal/retry.js';
-import { childrenAmong, putSorted } from './internal/sorted-children.js';
-import { recipeWrite } from './internal/handover.js';
-import { withParent } from './internal/ownership/own-znode.js';
-import { PersistentEphemeral } from './persistent-ephemeral.js';
-import type { Client } from '../client/api/client.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import { WITH_CONTAINERS } from '../base/call-markers/with-containers.js';
-import { checkArguments } from '../base/options/call-arguments.js';
-import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/reword-error.js';
+import type { Calls } from '../client/api/calls.ts';
+import type { Session } from '../client/api/session.ts';
+import type { Mirror } from '../base/api/mirror.ts';
+import { openMirrorWithRetry } from './internal/retry.ts';
+import { childrenAmong, putSorted } from './internal/sorted-children.ts';
+import { recipeWrite } from './internal/handover.ts';
+import { withParent } from './internal/ownership/own-znode.ts';
+import { PersistentEphemeral } from './persistent-ephemeral.ts';
+import type { Client } from '../client/api/client.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import { WITH_CONTAINERS } from '../base/call-markers/with-containers.ts';
+import { checkArguments } from '../base/options/call-arguments.ts';
+import { requirePath } from '../base/options/path.ts';
+import { failAs } from './internal/reword-error.ts';
 
 /** A member of a group. */
 export interface Member {

@@ -1,26 +1,26 @@
-import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import type { Client } from '../client/api/client.js';
-import { decodeText } from '../engine/codec/znode-data.js';
-import { bindContext } from '../base/runtime/async-context.js';
-import { requirePath } from '../base/options/path.js';
-import { badArguments, onlyKnown, describeValue } from '../base/options/validate.js';
-import { joinSignals } from '../base/signals/join-signals.js';
-import type { Session } from '../client/api/session.js';
-import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
-import { diagnosticsOf, drainOf } from './internal/internals-of.js';
-import { isTransient, pause, createRetryDelay } from './internal/retry.js';
-import { untilFirst } from './lock-queue/contender.js';
-import { RECIPE_CALL_OPTIONS } from './internal/ownership/own-znode.js';
-import { readFront, type Entry } from './lock-queue/queue-front.js';
-import { untilAborted } from './internal/until-aborted.js';
-import { withLoopTasks, type StartBody } from '../engine/work/for-await-tasks.js';
-import { Work } from '../engine/work/run-user-function.js';
-import { renewedSessions } from './internal/sessions/renewed-sessions.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
-import { ELECTION_DATA } from './leader-election/znode-layout.js';
+import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import type { Client } from '../client/api/client.ts';
+import { decodeText } from '../engine/codec/znode-data.ts';
+import { bindContext } from '../base/runtime/async-context.ts';
+import { requirePath } from '../base/options/path.ts';
+import { badArguments, onlyKnown, describeValue } from '../base/options/validate.ts';
+import { joinSignals } from '../base/signals/join-signals.ts';
+import type { Session } from '../client/api/session.ts';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.ts';
+import { diagnosticsOf, drainOf } from './internal/internals-of.ts';
+import { isTransient, pause, createRetryDelay } from './internal/retry.ts';
+import { untilFirst } from './lock-queue/contender.ts';
+import { RECIPE_CALL_OPTIONS } from './internal/ownership/own-znode.ts';
+import { readFront, type Entry } from './lock-queue/queue-front.ts';
+import { untilAborted } from './internal/until-aborted.ts';
+import { withLoopTasks, type StartBody } from '../engine/work/for-await-tasks.ts';
+import { Work } from '../engine/work/run-user-function.ts';
+import { renewedSessions } from './internal/sessions/renewed-sessions.ts';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.ts';
+import { ELECTION_DATA } from './leader-election/znode-layout.ts';
 
-export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.ts';
 
 /** The delay before a failed watch for `onLeader` is started again, in milliseconds. */
 const REWATCH_MS = 1_000;

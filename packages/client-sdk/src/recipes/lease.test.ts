@@ -1,12 +1,12 @@
 import { getEventListeners } from 'node:events';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { makeError } from '../base/api/zkl-error.js';
-import type { Client } from '../client/api/client.js';
-import { INTERNALS } from '../client/internals.js';
-import { fakeInternals } from '../testing/fake-internals.js';
-import type { Caller } from '../engine/caller.js';
-import { drainOf } from './internal/internals-of.js';
-import { acquireLease, renewLease } from './lease.js';
+import { makeError } from '../base/api/zkl-error.ts';
+import type { Client } from '../client/api/client.ts';
+import { INTERNALS } from '../client/internals.ts';
+import { fakeInternals } from '../testing/fake-internals.ts';
+import type { Caller } from '../engine/caller.ts';
+import { drainOf } from './internal/internals-of.ts';
+import { acquireLease, renewLease } from './lease.ts';
 
 const ROUND_TRIP_MS = 300;
 const HELD = { acquired: true, lease: 'secret', token: 7n, validMs: 500 };

@@ -1,19 +1,19 @@
 import { LockService, type AcquireResponse } from '@zkl/protocol/lean-lock';
-import type { CallOptions } from '../base/api/call-options.js';
-import { isZklError, makeError } from '../base/api/zkl-error.js';
-import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
-import { requirePath } from '../base/options/path.js';
-import { badArguments, describeValue, integerOption } from '../base/options/validate.js';
-import { JoinedSignal } from '../base/signals/join-signals.js';
-import type { Client } from '../client/api/client.js';
-import type { Caller } from '../engine/caller.js';
-import { decodeText } from '../engine/codec/znode-data.js';
-import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
-import { drainOf, internalsOf } from './internal/internals-of.js';
-import { closedError } from '../engine/work/shutdown-drain.js';
-import { limitRelease } from './lease/release-timeout.js';
-import { untilAborted } from './internal/until-aborted.js';
-import { handOver, takeOver } from './internal/handover.js';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { isZklError, makeError } from '../base/api/zkl-error.ts';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.ts';
+import { requirePath } from '../base/options/path.ts';
+import { badArguments, describeValue, integerOption } from '../base/options/validate.ts';
+import { JoinedSignal } from '../base/signals/join-signals.ts';
+import type { Client } from '../client/api/client.ts';
+import type { Caller } from '../engine/caller.ts';
+import { decodeText } from '../engine/codec/znode-data.ts';
+import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.ts';
+import { drainOf, internalsOf } from './internal/internals-of.ts';
+import { closedError } from '../engine/work/shutdown-drain.ts';
+import { limitRelease } from './lease/release-timeout.ts';
+import { untilAborted } from './internal/until-aborted.ts';
+import { handOver, takeOver } from './internal/handover.ts';
 
 /**
  * Options of {@link acquireLease}. The deadline `timeoutMs` applies to each request to the cluster.

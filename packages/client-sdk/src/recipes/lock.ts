@@ -7,15 +7,15 @@
  * and so does the expiry of the holder's session. `contender.ts` implements the queue; this file
  * adds the public API and re-entrancy.
  */
-import { checkArguments, checkCallOptions, checkTryArguments } from '../base/options/call-arguments.js';
-import { onlyKnown } from '../base/options/validate.js';
-import type { Session } from '../client/api/session.js';
-import { acquireIfFree, untilFirst, type QueueOptions } from './lock-queue/contender.js';
-import { withSignal } from '../engine/work/run-user-function.js';
-import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
-import { requirePath } from '../base/options/path.js';
+import { checkArguments, checkCallOptions, checkTryArguments } from '../base/options/call-arguments.ts';
+import { onlyKnown } from '../base/options/validate.ts';
+import type { Session } from '../client/api/session.ts';
+import { acquireIfFree, untilFirst, type QueueOptions } from './lock-queue/contender.ts';
+import { withSignal } from '../engine/work/run-user-function.ts';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.ts';
+import { requirePath } from '../base/options/path.ts';
 
-export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.ts';
 
 /** Options of {@link Lock}. */
 export interface LockOptions {

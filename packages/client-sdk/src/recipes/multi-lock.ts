@@ -1,13 +1,13 @@
-import type { Session } from '../client/api/session.js';
-import { derivedSignal, withSignal } from '../engine/work/run-user-function.js';
-import type { AcquireOptions, Holding } from './internal/ownership/holding.js';
-import { Lock } from './lock.js';
-import { sendNow } from './internal/ownership/own-znode.js';
-import { waitLimitOf } from './internal/until-aborted.js';
-import { checkArguments } from '../base/options/call-arguments.js';
-import { requirePath } from '../base/options/path.js';
+import type { Session } from '../client/api/session.ts';
+import { derivedSignal, withSignal } from '../engine/work/run-user-function.ts';
+import type { AcquireOptions, Holding } from './internal/ownership/holding.ts';
+import { Lock } from './lock.ts';
+import { sendNow } from './internal/ownership/own-znode.ts';
+import { waitLimitOf } from './internal/until-aborted.ts';
+import { checkArguments } from '../base/options/call-arguments.ts';
+import { requirePath } from '../base/options/path.ts';
 
-export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.ts';
 
 /** Ownership of all locks of a {@link MultiLock}. */
 export interface MultiHolding extends AsyncDisposable {

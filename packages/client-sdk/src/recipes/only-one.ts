@@ -1,16 +1,16 @@
 import { TTL_MS_MAX } from '@zkl/wire';
-import type { Calls } from '../client/api/calls.js';
-import type { CallOptions } from '../base/api/call-options.js';
-import { badArguments, describeValue, integerOption } from '../base/options/validate.js';
-import { Work } from '../engine/work/run-user-function.js';
-import { acquireOrUndo } from './internal/acquire-or-undo.js';
-import { createClaim } from './internal/create-ttl-claim.js';
-import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
-import { reasonOf } from './internal/until-aborted.js';
-import { removeOwn } from './internal/ownership/own-znode.js';
-import { drainOf } from './internal/internals-of.js';
-import { requirePath } from '../base/options/path.js';
-import { rewordError } from './internal/reword-error.js';
+import type { Calls } from '../client/api/calls.ts';
+import type { CallOptions } from '../base/api/call-options.ts';
+import { badArguments, describeValue, integerOption } from '../base/options/validate.ts';
+import { Work } from '../engine/work/run-user-function.ts';
+import { acquireOrUndo } from './internal/acquire-or-undo.ts';
+import { createClaim } from './internal/create-ttl-claim.ts';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.ts';
+import { reasonOf } from './internal/until-aborted.ts';
+import { removeOwn } from './internal/ownership/own-znode.ts';
+import { drainOf } from './internal/internals-of.ts';
+import { requirePath } from '../base/options/path.ts';
+import { rewordError } from './internal/reword-error.ts';
 
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {

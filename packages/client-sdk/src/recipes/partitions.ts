@@ -7,13 +7,13 @@
  * the handler of an assigned partition while it holds the lock `<path>/partitions/<name>`.
  */
 import { findPathProblem } from '@zkl/wire';
-import type { Client } from '../client/api/client.js';
-import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
-import { requirePath } from '../base/options/path.js';
-import { badArguments, onlyKnown, describeValue, integerOption } from '../base/options/validate.js';
-import { renewedSessions } from './internal/sessions/renewed-sessions.js';
-import { bindContext } from '../base/runtime/async-context.js';
-import { PartitionWorker, type WorkerSettings } from './partitions/worker.js';
+import type { Client } from '../client/api/client.ts';
+import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.ts';
+import { requirePath } from '../base/options/path.ts';
+import { badArguments, onlyKnown, describeValue, integerOption } from '../base/options/validate.ts';
+import { renewedSessions } from './internal/sessions/renewed-sessions.ts';
+import { bindContext } from '../base/runtime/async-context.ts';
+import { PartitionWorker, type WorkerSettings } from './partitions/worker.ts';
 
 /** A worker needs up to two watches per partition, and a session may have 10,000 by default. */
 const PARTITIONS_MAX = 4_096;

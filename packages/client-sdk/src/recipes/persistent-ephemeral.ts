@@ -1,21 +1,21 @@
-import type { Client } from '../client/api/client.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import type { Session } from '../client/api/session.js';
-import { backgroundTimeout } from '../base/runtime/keep-process-alive.js';
-import { dispose, joinSignals } from '../base/signals/join-signals.js';
-import { onAbort } from '../base/signals/on-abort.js';
-import { deferredCloseOf, diagnosticsOf, untilClosing } from './internal/internals-of.js';
-import { isTransient, pause, createRetryDelay } from './internal/retry.js';
-import { ensureParent, RECIPE_CALL_OPTIONS, type OwnZnode } from './internal/ownership/own-znode.js';
-import { untilAborted } from './internal/until-aborted.js';
-import { renewedSessions } from './internal/sessions/renewed-sessions.js';
-import { closedError } from '../engine/work/shutdown-drain.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
-import { requireData } from '../engine/codec/znode-data.js';
-import { checkArguments } from '../base/options/call-arguments.js';
-import { requirePath } from '../base/options/path.js';
-import { rewordError } from './internal/reword-error.js';
-import { createReadyPromise } from './internal/ready-promise.js';
+import type { Client } from '../client/api/client.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import type { Session } from '../client/api/session.ts';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.ts';
+import { dispose, joinSignals } from '../base/signals/join-signals.ts';
+import { onAbort } from '../base/signals/on-abort.ts';
+import { deferredCloseOf, diagnosticsOf, untilClosing } from './internal/internals-of.ts';
+import { isTransient, pause, createRetryDelay } from './internal/retry.ts';
+import { ensureParent, RECIPE_CALL_OPTIONS, type OwnZnode } from './internal/ownership/own-znode.ts';
+import { untilAborted } from './internal/until-aborted.ts';
+import { renewedSessions } from './internal/sessions/renewed-sessions.ts';
+import { closedError } from '../engine/work/shutdown-drain.ts';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.ts';
+import { requireData } from '../engine/codec/znode-data.ts';
+import { checkArguments } from '../base/options/call-arguments.ts';
+import { requirePath } from '../base/options/path.ts';
+import { rewordError } from './internal/reword-error.ts';
+import { createReadyPromise } from './internal/ready-promise.ts';
 
 /**
  * An ephemeral znode that is recreated with a new session whenever its session expires, so that it

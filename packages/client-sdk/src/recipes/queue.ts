@@ -1,15 +1,15 @@
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
-import type { Calls } from '../client/api/calls.js';
-import type { DataInput } from '../base/api/call-options.js';
-import { decodeText, requireData } from '../engine/codec/znode-data.js';
-import type { ZklErrorCode } from '../base/api/error-code.js';
-import type { ChildrenPage } from '../base/api/results.js';
-import { makeError } from '../base/api/zkl-error.js';
-import type { Session } from '../client/api/session.js';
-import { dispose, joinSignals } from '../base/signals/join-signals.js';
-import { SignalCarrier } from '../engine/work/run-user-function.js';
-import { SessionHolding, type AcquireOptions, type Holding } from './internal/ownership/holding.js';
-import { Contender } from './lock-queue/contender.js';
+import type { Calls } from '../client/api/calls.ts';
+import type { DataInput } from '../base/api/call-options.ts';
+import { decodeText, requireData } from '../engine/codec/znode-data.ts';
+import type { ZklErrorCode } from '../base/api/error-code.ts';
+import type { ChildrenPage } from '../base/api/results.ts';
+import { makeError } from '../base/api/zkl-error.ts';
+import type { Session } from '../client/api/session.ts';
+import { dispose, joinSignals } from '../base/signals/join-signals.ts';
+import { SignalCarrier } from '../engine/work/run-user-function.ts';
+import { SessionHolding, type AcquireOptions, type Holding } from './internal/ownership/holding.ts';
+import { Contender } from './lock-queue/contender.ts';
 import {
   ensureParent,
   releaseZnode,
@@ -17,23 +17,23 @@ import {
   sendNow,
   withParent,
   type OwnZnode,
-} from './internal/ownership/own-znode.js';
-import { diagnosticsOf } from './internal/internals-of.js';
-import { pause } from './internal/retry.js';
-import { DeletionWatch, type OnLoss } from './internal/ownership/deletion-watch.js';
-import { Taker, type Claim } from './queue/taker.js';
-import { ITEM_PREFIX } from './queue/znode-layout.js';
-import { QUEUE_PAGE_SIZE, queueOf } from './lock-queue/entries-ahead.js';
-import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
-import { IMPLICIT_CONTAINER } from '../base/call-markers/implicit-container.js';
-import { WITH_CONTAINERS } from '../base/call-markers/with-containers.js';
-import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.js';
-import { handOver, recipeWrite, takeOver } from './internal/handover.js';
-import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
-import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/reword-error.js';
+} from './internal/ownership/own-znode.ts';
+import { diagnosticsOf } from './internal/internals-of.ts';
+import { pause } from './internal/retry.ts';
+import { DeletionWatch, type OnLoss } from './internal/ownership/deletion-watch.ts';
+import { Taker, type Claim } from './queue/taker.ts';
+import { ITEM_PREFIX } from './queue/znode-layout.ts';
+import { QUEUE_PAGE_SIZE, queueOf } from './lock-queue/entries-ahead.ts';
+import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.ts';
+import { IMPLICIT_CONTAINER } from '../base/call-markers/implicit-container.ts';
+import { WITH_CONTAINERS } from '../base/call-markers/with-containers.ts';
+import { IGNORED_BY_HANDOVERS } from '../base/call-markers/ignored-by-handovers.ts';
+import { handOver, recipeWrite, takeOver } from './internal/handover.ts';
+import { checkArguments, refuseArguments } from '../base/options/call-arguments.ts';
+import { requirePath } from '../base/options/path.ts';
+import { failAs } from './internal/reword-error.ts';
 
-export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.ts';
 
 /**
  * A claimed item. Unless it was acknowledged, releasing or disposing of it returns it to the queue.

@@ -1,10 +1,10 @@
-import type { Session } from '../client/api/session.js';
-import { acquireIfFree, untilFirst, type QueueOptions } from './lock-queue/contender.js';
-import type { AcquireOptions, Holding } from './internal/ownership/holding.js';
-import { checkArguments, checkTryArguments } from '../base/options/call-arguments.js';
-import { requirePath } from '../base/options/path.js';
+import type { Session } from '../client/api/session.ts';
+import { acquireIfFree, untilFirst, type QueueOptions } from './lock-queue/contender.ts';
+import type { AcquireOptions, Holding } from './internal/ownership/holding.ts';
+import { checkArguments, checkTryArguments } from '../base/options/call-arguments.ts';
+import { requirePath } from '../base/options/path.ts';
 
-export type { AcquireOptions, Holding } from './internal/ownership/holding.js';
+export type { AcquireOptions, Holding } from './internal/ownership/holding.ts';
 
 const READ = 'read-';
 const WRITE = 'write-';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Session } from '../client/api/session.js';
-import { runOnce } from './run-once.js';
+import type { Session } from '../client/api/session.ts';
+import { runOnce } from './run-once.ts';
 
 it.each([
   ['a', new Date(0), 'Invalid slot: an instance of Date', 'Pass a string or a number'],

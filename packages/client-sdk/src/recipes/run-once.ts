@@ -1,22 +1,22 @@
 import { TTL_MS_MAX } from '@zkl/wire';
-import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
-import { badArguments, describeValue, integerOption } from '../base/options/validate.js';
-import type { Session } from '../client/api/session.js';
-import { deferCleanup } from './internal/defer-cleanup.js';
-import { lostError, untilFirst, type QueueOptions } from './lock-queue/contender.js';
-import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.js';
-import { ensureParent, RECIPE_CALL_OPTIONS, withParent, type OwnZnode } from './internal/ownership/own-znode.js';
-import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
-import type { Client } from '../client/api/client.js';
-import { refreshFor, SessionUse } from './internal/sessions/shared-session.js';
-import { DONE } from './run-once/znode-layout.js';
-import { Work } from '../engine/work/run-user-function.js';
-import { drainOf } from './internal/internals-of.js';
-import { handOver, takeOver } from './internal/handover.js';
-import { requirePath } from '../base/options/path.js';
-import { failAs } from './internal/reword-error.js';
+import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.ts';
+import { badArguments, describeValue, integerOption } from '../base/options/validate.ts';
+import type { Session } from '../client/api/session.ts';
+import { deferCleanup } from './internal/defer-cleanup.ts';
+import { lostError, untilFirst, type QueueOptions } from './lock-queue/contender.ts';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/ownership/holding.ts';
+import { ensureParent, RECIPE_CALL_OPTIONS, withParent, type OwnZnode } from './internal/ownership/own-znode.ts';
+import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.ts';
+import type { Client } from '../client/api/client.ts';
+import { refreshFor, SessionUse } from './internal/sessions/shared-session.ts';
+import { DONE } from './run-once/znode-layout.ts';
+import { Work } from '../engine/work/run-user-function.ts';
+import { drainOf } from './internal/internals-of.ts';
+import { handOver, takeOver } from './internal/handover.ts';
+import { requirePath } from '../base/options/path.ts';
+import { failAs } from './internal/reword-error.ts';
 
-export type { Holding } from './internal/ownership/holding.js';
+export type { Holding } from './internal/ownership/holding.ts';
 
 /** More than a record takes beside its name, and than `zkl locks` shows of a holder's data. */
 const RECORD_BYTES = 300;

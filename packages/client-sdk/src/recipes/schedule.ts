@@ -1,21 +1,21 @@
-import { checkSetupArguments, checkClient } from '../base/options/call-arguments.js';
-import { onAbort } from '../base/signals/on-abort.js';
-import type { Client } from '../client/api/client.js';
-import { internalsOf, untilClosing } from './internal/internals-of.js';
-import { reportJob } from './schedule/runner/job-telemetry.js';
-import { reserveJob } from './schedule/runner/duplicate-jobs.js';
-import type { CloseOptions } from '../base/options/close-options.js';
-import { jobStopOf } from './schedule/runner/job-stop.js';
-import { Runner } from './schedule/runner/runner.js';
-import { jobSettingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/job-settings.js';
+import { checkSetupArguments, checkClient } from '../base/options/call-arguments.ts';
+import { onAbort } from '../base/signals/on-abort.ts';
+import type { Client } from '../client/api/client.ts';
+import { internalsOf, untilClosing } from './internal/internals-of.ts';
+import { reportJob } from './schedule/runner/job-telemetry.ts';
+import { reserveJob } from './schedule/runner/duplicate-jobs.ts';
+import type { CloseOptions } from '../base/options/close-options.ts';
+import { jobStopOf } from './schedule/runner/job-stop.ts';
+import { Runner } from './schedule/runner/runner.ts';
+import { jobSettingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/job-settings.ts';
 
-export type { JobExpression } from './schedule/planning/cron-disagreement.js';
-export type { JobDefinition, NamedRun, ScheduleEachOptions } from './schedule/runner/job-list.js';
-export { previewSchedule, type PreviewOptions, type SchedulePreview } from './schedule/preview.js';
-export { checkJobDefinition, scheduleEach, type ScheduledJobs } from './schedule/schedule-each.js';
-export { Schedules, type CancelOptions, type RetryOptions } from './schedule/admin/schedules.js';
-export type { ScheduledRun, ScheduleOptions } from './schedule/job-settings.js';
-export type { JobProblem, JobRun, JobStatus } from './schedule/admin/job-status.js';
+export type { JobExpression } from './schedule/planning/cron-disagreement.ts';
+export type { JobDefinition, NamedRun, ScheduleEachOptions } from './schedule/runner/job-list.ts';
+export { previewSchedule, type PreviewOptions, type SchedulePreview } from './schedule/preview.ts';
+export { checkJobDefinition, scheduleEach, type ScheduledJobs } from './schedule/schedule-each.ts';
+export { Schedules, type CancelOptions, type RetryOptions } from './schedule/admin/schedules.ts';
+export type { ScheduledRun, ScheduleOptions } from './schedule/job-settings.ts';
+export type { JobProblem, JobRun, JobStatus } from './schedule/admin/job-status.ts';
 
 /** This process's instance of a job. Closing the client closes it too. */
 export interface ScheduledJob extends AsyncDisposable {

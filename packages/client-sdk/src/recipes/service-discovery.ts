@@ -1,16 +1,16 @@
-import type { Calls } from '../client/api/calls.js';
-import type { Client } from '../client/api/client.js';
-import { invalidValue, jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
-import { PersistentEphemeral } from './persistent-ephemeral.js';
-import { diagnosticsOf } from './internal/internals-of.js';
-import { openMirrorWithRetry } from './internal/retry.js';
-import { childrenAmong, putSorted } from './internal/sorted-children.js';
-import { copierOf } from './service-discovery/copier.js';
-import { jsonText } from '../client/typed-znode/json-text.js';
-import { Listeners } from '../engine/shared/listeners.js';
-import { checkArguments } from '../base/options/call-arguments.js';
-import { draftJson } from '../client/typed-znode/json-draft.js';
-import { requirePath } from '../base/options/path.js';
+import type { Calls } from '../client/api/calls.ts';
+import type { Client } from '../client/api/client.ts';
+import { invalidValue, jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.ts';
+import { PersistentEphemeral } from './persistent-ephemeral.ts';
+import { diagnosticsOf } from './internal/internals-of.ts';
+import { openMirrorWithRetry } from './internal/retry.ts';
+import { childrenAmong, putSorted } from './internal/sorted-children.ts';
+import { copierOf } from './service-discovery/copier.ts';
+import { jsonText } from '../client/typed-znode/json-text.ts';
+import { Listeners } from '../engine/shared/listeners.ts';
+import { checkArguments } from '../base/options/call-arguments.ts';
+import { draftJson } from '../client/typed-znode/json-draft.ts';
+import { requirePath } from '../base/options/path.ts';
 
 /** A mirror reports its buffered changes fewer than this many microtasks apart. */
 const CHANGE_TICKS = 8;

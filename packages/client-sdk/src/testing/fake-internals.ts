@@ -1,6 +1,6 @@
-import { RELEASE, type Internals } from '../client/internals.js';
-import { Diagnostics } from '../engine/shared/background-diagnostics.js';
-import { Drain } from '../engine/work/shutdown-drain.js';
+import { RELEASE, type Internals } from '../client/internals.ts';
+import { Diagnostics } from '../engine/shared/background-diagnostics.ts';
+import { Drain } from '../engine/work/shutdown-drain.ts';
 
 /** The internals for a test's own client or session object. They report nothing. */
 export function fakeInternals(members: Partial<Internals> = {}): Internals {

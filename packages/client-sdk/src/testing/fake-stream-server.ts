@@ -11,7 +11,7 @@ import {
   type ErrorCode,
   type Reply,
 } from '@zkl/wire';
-import type { Channel, ChannelStream, OpenChannel, StreamListener } from '../transport/channel/channel.js';
+import type { Channel, ChannelStream, OpenChannel, StreamListener } from '../transport/channel/channel.ts';
 
 /** The zxid that every reply carries: what these tests look at has no other. */
 const ZXID = { epoch: 1, counter: 1 };

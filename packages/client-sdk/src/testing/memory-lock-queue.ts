@@ -1,11 +1,11 @@
 import { EventEmitter, on } from 'node:events';
 import { formatEntryName } from '@zkl/wire/internal';
-import type { ChildrenOptions } from '../base/api/call-options.js';
-import { makeError } from '../base/api/zkl-error.js';
-import type { Session } from '../client/api/session.js';
-import { INTERNALS } from '../client/internals.js';
-import { fakeInternals } from './fake-internals.js';
-import type { Turn } from '../engine/stream/connection/stream-lock-waiters.js';
+import type { ChildrenOptions } from '../base/api/call-options.ts';
+import { makeError } from '../base/api/zkl-error.ts';
+import type { Session } from '../client/api/session.ts';
+import { INTERNALS } from '../client/internals.ts';
+import { fakeInternals } from './fake-internals.ts';
+import type { Turn } from '../engine/stream/connection/stream-lock-waiters.ts';
 
 export const QUEUE_PATH = '/queue';
 

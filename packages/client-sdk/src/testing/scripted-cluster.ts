@@ -9,15 +9,15 @@ import {
 } from '@zkl/protocol/lean';
 import { ERROR_CODES, type ErrorCode, type Reply } from '@zkl/wire';
 import { onTestFinished, vi } from 'vitest';
-import type { ClientLogFields, ClientOptions } from '../base/api/client-options.js';
-import { isZklError } from '../base/api/zkl-error.js';
-import type { Client } from '../client/api/client.js';
-import type { SessionOptions } from '../client/api/session.js';
-import { createClientOver } from '../client/create-client-over.js';
-import type { ZklClient } from '../client/zkl-client.js';
-import type { ZklSession } from '../client/session/zkl-session.js';
-import type { Channel, ChannelStream, StreamListener } from '../transport/channel/channel.js';
-import { advance, ScriptedStream, ZXID } from './scripted-stream.js';
+import type { ClientLogFields, ClientOptions } from '../base/api/client-options.ts';
+import { isZklError } from '../base/api/zkl-error.ts';
+import type { Client } from '../client/api/client.ts';
+import type { SessionOptions } from '../client/api/session.ts';
+import { createClientOver } from '../client/create-client-over.ts';
+import type { ZklClient } from '../client/zkl-client.ts';
+import type { ZklSession } from '../client/session/zkl-session.ts';
+import type { Channel, ChannelStream, StreamListener } from '../transport/channel/channel.ts';
+import { advance, ScriptedStream, ZXID } from './scripted-stream.ts';
 
 const MEMBERS = [1, 2].map((serverId) => ({ serverId, address: `127.0.0.1:${serverId}` }));
 

@@ -20,7 +20,7 @@ import {
   type Zxid,
 } from '@zkl/wire';
 import { vi } from 'vitest';
-import type { StreamEnd } from '../transport/channel/channel.js';
+import type { StreamEnd } from '../transport/channel/channel.ts';
 
 export const ZXID = { epoch: 1, counter: 1 };
 export const DELETED = { kind: 'deleted', zxid: ZXID } as const;

@@ -37,8 +37,8 @@ import {
 import { createServer as createHttp1Server } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { toBigint } from '../base/zxid.js';
-import { TestTree } from './test-tree.js';
+import { toBigint } from '../base/zxid.ts';
+import { TestTree } from './test-tree.ts';
 
 const NONE: Uint8Array = new Uint8Array(0);
 

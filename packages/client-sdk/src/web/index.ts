@@ -1,9 +1,9 @@
-import type { Client } from '../client/api/client.js';
-import type { ClientOptions } from '../base/api/client-options.js';
-import { createWebClient } from './web-client.js';
-import { checkClientArguments } from '../base/options/call-arguments.js';
+import type { Client } from '../client/api/client.ts';
+import type { ClientOptions } from '../base/api/client-options.ts';
+import { createWebClient } from './web-client.ts';
+import { checkClientArguments } from '../base/options/call-arguments.ts';
 
-export * from '../common-exports.js';
+export * from '../common-exports.ts';
 
 /**
  * Creates a client for browsers, based on `fetch`. It has the same API as the Node.js client, but

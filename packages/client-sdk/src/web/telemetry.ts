@@ -1,11 +1,11 @@
-import type { ClientOptions } from '../base/api/client-options.js';
-import type { Client } from '../client/api/client.js';
-import type { TelemetryOptions } from '../base/api/telemetry-options.js';
-import { splitTelemetry } from '../engine/telemetry/open-telemetry.js';
-import { createWebClient } from './web-client.js';
-import { checkClientArguments } from '../base/options/call-arguments.js';
+import type { ClientOptions } from '../base/api/client-options.ts';
+import type { Client } from '../client/api/client.ts';
+import type { TelemetryOptions } from '../base/api/telemetry-options.ts';
+import { splitTelemetry } from '../engine/telemetry/open-telemetry.ts';
+import { createWebClient } from './web-client.ts';
+import { checkClientArguments } from '../base/options/call-arguments.ts';
 
-export * from '../common-exports.js';
+export * from '../common-exports.ts';
 export type { TelemetryOptions };
 
 /**

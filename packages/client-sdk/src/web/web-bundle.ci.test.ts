@@ -5,8 +5,8 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { TestCluster } from '../testing/test-cluster.js';
-import { createClient, isZklError } from './index.js';
+import { TestCluster } from '../testing/test-cluster.ts';
+import { createClient, isZklError } from './index.ts';
 
 /** @param names - The exports that the application uses. */
 function bundle(entry: string, format: 'esm' | 'iife' = 'esm', target = 'esnext', names = '*') {
@@ -49,7 +49,7 @@ describe('the entry for browsers', () => {
 
   it('keeps the names of errors when it is minified', async () => {
     const { outputFiles } = await bundle('./index.ts', 'iife', 'es2022');
-    const classes = Object.keys(await import('./index.js')).filter((name) => /^[A-Z]\w+Error$/.test(name));
+    const classes = Object.keys(await import('./index.ts')).filter((name) => /^[A-Z]\w+Error$/.test(name));
     const create = "(name) => new zkl[name]({ code: 'X', message: 'x', outcome: 'rejected' }).name";
     const code = `${outputFiles[0]!.text} classes.map(${create})`;
     expect(classes).toHaveLength(10);

@@ -1,8 +1,8 @@
-import type { Client } from '../client/api/client.js';
-import { openFetchChannel } from '../transport/fetch/fetch-channel.js';
-import { ZklClient } from '../client/zkl-client.js';
-import { resolveOptions } from '../engine/shared/resolve-options.js';
-import type { ClientObserver } from '../engine/shared/client-observer.js';
+import type { Client } from '../client/api/client.ts';
+import { openFetchChannel } from '../transport/fetch/fetch-channel.ts';
+import { ZklClient } from '../client/zkl-client.ts';
+import { resolveOptions } from '../engine/shared/resolve-options.ts';
+import type { ClientObserver } from '../engine/shared/client-observer.ts';
 
 const noClusterNames = {
   reason: 'browsers cannot look up SRV records',

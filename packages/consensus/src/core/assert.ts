@@ -1,4 +1,4 @@
-import { formatZxid, type Zxid } from './zxid.js';
+import { formatZxid, type Zxid } from './zxid.ts';
 
 /**
  * A protocol invariant was violated. Continuing could lose data, so the server must stop. The

@@ -4,11 +4,11 @@
  * nothing.
  */
 
-import type { LearnerProgress } from './learner-progress.js';
-import type { MemberLists } from './member-lists.js';
-import type { Standing } from './messages.js';
-import type { ServerId } from './server-id.js';
-import { compareZxid, type Zxid } from './zxid.js';
+import type { LearnerProgress } from './learner-progress.ts';
+import type { MemberLists } from './member-lists.ts';
+import type { Standing } from './messages.ts';
+import type { ServerId } from './server-id.ts';
+import { compareZxid, type Zxid } from './zxid.ts';
 
 /** The part of `CoreContext` that the assertions read. They change none of it. */
 export interface ServerState {

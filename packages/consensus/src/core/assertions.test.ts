@@ -1,15 +1,15 @@
 import { describe, expect, it, vi } from 'vitest';
-import { createContext, zxidOf } from '../testing/sample-core-context.js';
-import { ConsensusFault } from './assert.js';
-import type { Block } from './block.js';
-import { ConsensusCore } from './consensus-core.js';
-import type { CoreContext } from './core-context.js';
-import type { PersistBatch, Status } from './core-io.js';
-import { LearnerProgress } from './learner-progress.js';
-import type { MemberList } from './member-list.js';
-import type { AckEpoch, Message } from './messages.js';
-import { Quorums } from './quorum.js';
-import { ZXID_ZERO } from './zxid.js';
+import { createContext, zxidOf } from '../testing/sample-core-context.ts';
+import { ConsensusFault } from './assert.ts';
+import type { Block } from './block.ts';
+import { ConsensusCore } from './consensus-core.ts';
+import type { CoreContext } from './core-context.ts';
+import type { PersistBatch, Status } from './core-io.ts';
+import { LearnerProgress } from './learner-progress.ts';
+import type { MemberList } from './member-list.ts';
+import type { AckEpoch, Message } from './messages.ts';
+import { Quorums } from './quorum.ts';
+import { ZXID_ZERO } from './zxid.ts';
 
 // These tests take the place of a role with a bug. They act on the context of server 2, whose log
 // ends at 4:11 and is committed up to 4:5. The new epoch is 5.

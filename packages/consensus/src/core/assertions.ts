@@ -10,11 +10,11 @@
  * These checks run for every write, so they build no string and no closure unless one fails.
  */
 
-import { ConsensusFault } from './assert.js';
-import type { Block } from './block.js';
-import type { PersistBatch, Ready, Role, Status } from './core-io.js';
-import { dropFirst } from './drop-first.js';
-import type { FromLeader, Message } from './messages.js';
+import { ConsensusFault } from './assert.ts';
+import type { Block } from './block.ts';
+import type { PersistBatch, Ready, Role, Status } from './core-io.ts';
+import { dropFirst } from './drop-first.ts';
+import type { FromLeader, Message } from './messages.ts';
 import {
   hasAnsweredAfter,
   hasPromised,
@@ -24,9 +24,9 @@ import {
   isQuorum,
   type ServerState,
   type VoterSets,
-} from './assertion-quorums.js';
-import type { ServerId } from './server-id.js';
-import { compareZxid, formatZxid, ZXID_ZERO, type Zxid } from './zxid.js';
+} from './assertion-quorums.ts';
+import type { ServerId } from './server-id.ts';
+import { compareZxid, formatZxid, ZXID_ZERO, type Zxid } from './zxid.ts';
 
 type Epochs = NonNullable<PersistBatch['hardState']>;
 

@@ -1,5 +1,5 @@
-import type { DiskHealth } from './disk-health.js';
-import type { Ticks } from './tick-timeouts.js';
+import type { DiskHealth } from './disk-health.ts';
+import type { Ticks } from './tick-timeouts.ts';
 
 /** A step of an attempt takes up to three syncs. Twice that allows for disks that vary. */
 const SYNCS_PER_STEP_MAX = 6;

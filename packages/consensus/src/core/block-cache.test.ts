@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ConsensusFault } from './assert.js';
-import { endOf, endsAfter, weightOf, type Block } from './block.js';
-import { BlockCache } from './block-cache.js';
-import { compareZxid, sameZxid, ZXID_ZERO, type Zxid } from './zxid.js';
+import { ConsensusFault } from './assert.ts';
+import { endOf, endsAfter, weightOf, type Block } from './block.ts';
+import { BlockCache } from './block-cache.ts';
+import { compareZxid, sameZxid, ZXID_ZERO, type Zxid } from './zxid.ts';
 
 function blockAfter(prev: Zxid, count = 1, epoch = Math.max(1, prev.epoch), bytes = 0): Block {
   return {

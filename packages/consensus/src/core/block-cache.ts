@@ -1,7 +1,7 @@
-import { assert, ConsensusFault } from './assert.js';
-import { chainFault, endOf, endsAfter, follows, weightOf, type Block } from './block.js';
-import type { HistoryResult } from './core-io.js';
-import { compareZxid, formatZxid, sameZxid, type Zxid } from './zxid.js';
+import { assert, ConsensusFault } from './assert.ts';
+import { chainFault, endOf, endsAfter, follows, weightOf, type Block } from './block.ts';
+import type { HistoryResult } from './core-io.ts';
+import { compareZxid, formatZxid, sameZxid, type Zxid } from './zxid.ts';
 
 /**
  * An in-memory cache of the newest blocks of the log. It holds every block that is not yet durable

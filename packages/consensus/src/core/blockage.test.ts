@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Blockage } from './blockage.js';
-import type { CoreContext } from './core-context.js';
-import { DEFAULT_TICKS } from './tick-timeouts.js';
+import { Blockage } from './blockage.ts';
+import type { CoreContext } from './core-context.ts';
+import { DEFAULT_TICKS } from './tick-timeouts.ts';
 
 /** Steps are `tick:event`. The limit is 48 ticks, and votes may be 32 apart. */
 function leavesAt(steps: string): number | undefined {

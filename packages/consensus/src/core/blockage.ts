@@ -1,8 +1,8 @@
-import type { CoreContext } from './core-context.js';
-import type { Vote } from './messages.js';
-import type { ServerId } from './server-id.js';
-import { stallTicksOf } from './tick-timeouts.js';
-import { sameZxid, type Zxid } from './zxid.js';
+import type { CoreContext } from './core-context.ts';
+import type { Vote } from './messages.ts';
+import type { ServerId } from './server-id.ts';
+import { stallTicksOf } from './tick-timeouts.ts';
+import { sameZxid, type Zxid } from './zxid.ts';
 
 /** What a follower knows of a voter that has no leader. */
 interface LookingVoter {

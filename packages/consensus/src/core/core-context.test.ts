@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { endOf, weightOf, type Block } from './block.js';
-import { CoreContext } from './core-context.js';
-import { LearnerProgress } from './learner-progress.js';
-import { DEFAULT_TICKS } from './tick-timeouts.js';
-import { ZXID_ZERO, type Zxid } from './zxid.js';
+import { endOf, weightOf, type Block } from './block.ts';
+import { CoreContext } from './core-context.ts';
+import { LearnerProgress } from './learner-progress.ts';
+import { DEFAULT_TICKS } from './tick-timeouts.ts';
+import { ZXID_ZERO, type Zxid } from './zxid.ts';
 
 const BYTES = 100;
 

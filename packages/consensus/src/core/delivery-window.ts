@@ -1,5 +1,5 @@
-import type { TickClock } from './tick-timeouts.js';
-import { compareZxid, type Zxid } from './zxid.js';
+import type { TickClock } from './tick-timeouts.ts';
+import { compareZxid, type Zxid } from './zxid.ts';
 
 /** Blocks that are not known to be delivered. */
 interface Transit {

@@ -5,11 +5,11 @@
  * committed, but not durable here, proves that a quorum can write without this server.
  */
 
-import { weightOfAll } from './block.js';
-import type { PersistBatch } from './core-io.js';
-import { dropFirst } from './drop-first.js';
-import { stallTicksOf, type Ticks } from './tick-timeouts.js';
-import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
+import { weightOfAll } from './block.ts';
+import type { PersistBatch } from './core-io.ts';
+import { dropFirst } from './drop-first.ts';
+import { stallTicksOf, type Ticks } from './tick-timeouts.ts';
+import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.ts';
 
 /**
  * How many times longer than a commit a write may take. Equal disks differ too: their writes start

@@ -1,5 +1,5 @@
-import type { CoreContext } from './core-context.js';
-import type { ServerId } from './server-id.js';
+import type { CoreContext } from './core-context.ts';
+import type { ServerId } from './server-id.ts';
 
 /** A write in progress, and one behind it that includes the hard state. */
 const PENDING_SYNCS_MAX = 4;

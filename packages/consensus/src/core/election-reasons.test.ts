@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Story } from '../testing/story.js';
+import { Story } from '../testing/story.ts';
 
 const TRANSFER = 'a leadership transfer';
 const DROPPED = 'the leader has stepped down or dropped this server';

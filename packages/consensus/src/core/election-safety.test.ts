@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { createContext, zxidOf } from '../testing/sample-core-context.js';
-import { Election } from './election.js';
-import { Leader } from './leader/leader.js';
-import type { Notification } from './messages.js';
+import { createContext, zxidOf } from '../testing/sample-core-context.ts';
+import { Election } from './election.ts';
+import { Leader } from './leader/leader.ts';
+import type { Notification } from './messages.ts';
 
 function voteFor(leader: number): Notification {
   const vote = { leader, epoch: 4, zxid: zxidOf(4, 20) };

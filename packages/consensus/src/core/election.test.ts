@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.js';
-import { CoreContext } from './core-context.js';
-import { compareVotes, countsFor, Election } from './election.js';
-import type { Notification, Vote } from './messages.js';
-import { ZXID_ZERO } from './zxid.js';
+import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.ts';
+import { CoreContext } from './core-context.ts';
+import { compareVotes, countsFor, Election } from './election.ts';
+import type { Notification, Vote } from './messages.ts';
+import { ZXID_ZERO } from './zxid.ts';
 
 const vote = fc.record({
   leader: fc.integer({ min: 0, max: 4 }),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { createContext, zxidOf } from '../testing/sample-core-context.js';
-import { LagDetector } from './lag-detector.js';
+import { createContext, zxidOf } from '../testing/sample-core-context.ts';
+import { LagDetector } from './lag-detector.ts';
 
 it('a learner lags each time that a commit has been missing for the synchronization timeout', () => {
   const ctx = createContext();

@@ -1,6 +1,6 @@
-import type { CoreContext } from './core-context.js';
-import { roundTripTicksMaxOf } from './tick-timeouts.js';
-import { compareZxid, type Zxid } from './zxid.js';
+import type { CoreContext } from './core-context.ts';
+import { roundTripTicksMaxOf } from './tick-timeouts.ts';
+import { compareZxid, type Zxid } from './zxid.ts';
 
 /**
  * Decides whether a serving learner receives the log so late that clients would see outdated data.

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { weightOf, type Block } from './block.js';
-import { LearnerProgress } from './learner-progress.js';
-import { DEFAULT_TICKS } from './tick-timeouts.js';
+import { weightOf, type Block } from './block.ts';
+import { LearnerProgress } from './learner-progress.ts';
+import { DEFAULT_TICKS } from './tick-timeouts.ts';
 
 function block(counter: number, bytes: number): Block {
   return {

@@ -1,12 +1,12 @@
-import type { Block } from './block.js';
-import { endOf, weightOfAll } from './block.js';
-import type { BlockCache } from './block-cache.js';
-import { dropFirst } from './drop-first.js';
-import { LinkWindow } from './link-window.js';
-import type { Standing } from './messages.js';
-import type { ServerId } from './server-id.js';
-import { roundTripTicksMaxOf, type TickClock } from './tick-timeouts.js';
-import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
+import type { Block } from './block.ts';
+import { endOf, weightOfAll } from './block.ts';
+import type { BlockCache } from './block-cache.ts';
+import { dropFirst } from './drop-first.ts';
+import { LinkWindow } from './link-window.ts';
+import type { Standing } from './messages.ts';
+import type { ServerId } from './server-id.ts';
+import { roundTripTicksMaxOf, type TickClock } from './tick-timeouts.ts';
+import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.ts';
 
 /** A peer's replication progress, as the leader sees it. */
 export interface PeerProgress {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.js';
-import { CommittedLost } from './assert.js';
-import { Learner } from './learner.js';
-import type { FromLeader } from './messages.js';
+import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.ts';
+import { CommittedLost } from './assert.ts';
+import { Learner } from './learner.ts';
+import type { FromLeader } from './messages.ts';
 
 type Step<M = FromLeader> = M extends unknown ? Omit<M, 'attempt'> : never;
 

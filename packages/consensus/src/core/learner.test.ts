@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { CoreContext } from './core-context.js';
-import { Learner } from './learner.js';
-import type { Zxid } from './zxid.js';
+import { CoreContext } from './core-context.ts';
+import { Learner } from './learner.ts';
+import type { Zxid } from './zxid.ts';
 
 const of = (epoch: number, counter: number): Zxid => ({ epoch, counter });
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { LinkWindow } from './link-window.js';
-import { DEFAULT_TICKS } from './tick-timeouts.js';
+import { LinkWindow } from './link-window.ts';
+import { DEFAULT_TICKS } from './tick-timeouts.ts';
 
 const BLOCK_BYTES = 10_000;
 const SECOND = 40;

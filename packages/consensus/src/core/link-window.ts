@@ -1,6 +1,6 @@
-import { DeliveryWindow } from './delivery-window.js';
-import { roundTripTicksMaxOf, type TickClock } from './tick-timeouts.js';
-import { compareZxid, type Zxid } from './zxid.js';
+import { DeliveryWindow } from './delivery-window.ts';
+import { roundTripTicksMaxOf, type TickClock } from './tick-timeouts.ts';
+import { compareZxid, type Zxid } from './zxid.ts';
 
 /** What may be in transit on a link of unknown bandwidth: a tenth of a second at 5 Mbit/s. */
 export const LINK_BYTES_MIN = 64 * 1024;

@@ -1,5 +1,5 @@
-import { SERVER_ID_MAX, type ServerId } from './server-id.js';
-import type { Zxid } from './zxid.js';
+import { SERVER_ID_MAX, type ServerId } from './server-id.ts';
+import type { Zxid } from './zxid.ts';
 
 /** A server that belongs to the cluster. A member that is in no voter set is an observer. */
 export interface Member {

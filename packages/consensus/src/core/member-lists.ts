@@ -1,8 +1,8 @@
-import { assert } from './assert.js';
-import { memberListFault, type LoggedMemberList } from './member-list.js';
-import { Quorums } from './quorum.js';
-import type { ServerId } from './server-id.js';
-import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
+import { assert } from './assert.ts';
+import { memberListFault, type LoggedMemberList } from './member-list.ts';
+import { Quorums } from './quorum.ts';
+import type { ServerId } from './server-id.ts';
+import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.ts';
 
 /**
  * The member lists in a server's log that are in effect or may take effect again. The latest one is

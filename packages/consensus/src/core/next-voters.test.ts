@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { nextVoters } from './next-voters.js';
+import { nextVoters } from './next-voters.ts';
 
 it.each([
   ['one ready observer does not make two voters', [1], [], [2], [1]],

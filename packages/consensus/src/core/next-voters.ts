@@ -1,4 +1,4 @@
-import type { ServerId } from './server-id.js';
+import type { ServerId } from './server-id.ts';
 
 /** What a leader knows when it decides which members vote. */
 export interface VoterCandidates {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.js';
-import { Leader } from './leader/leader.js';
-import { Learner } from './learner.js';
-import { LINK_BYTES_MIN } from './link-window.js';
-import type { Ping } from './messages.js';
+import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.ts';
+import { Leader } from './leader/leader.ts';
+import { Learner } from './learner.ts';
+import { LINK_BYTES_MIN } from './link-window.ts';
+import type { Ping } from './messages.ts';
 
 const epoch = 5;
 const last = zxidOf(4, 11);

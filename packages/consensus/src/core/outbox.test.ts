@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Block } from './block.js';
-import { Outbox } from './outbox.js';
+import type { Block } from './block.ts';
+import { Outbox } from './outbox.ts';
 
 function block(counter: number): Block {
   return {

@@ -1,9 +1,9 @@
-import type { Block } from './block.js';
-import { endsAfter } from './block.js';
-import type { Envelope, PersistBatch, Ready, RefusalReason, Status } from './core-io.js';
-import type { Message } from './messages.js';
-import type { ServerId } from './server-id.js';
-import type { Zxid } from './zxid.js';
+import type { Block } from './block.ts';
+import { endsAfter } from './block.ts';
+import type { Envelope, PersistBatch, Ready, RefusalReason, Status } from './core-io.ts';
+import type { Message } from './messages.ts';
+import type { ServerId } from './server-id.ts';
+import type { Zxid } from './zxid.ts';
 
 type List<K extends keyof Ready> = Ready[K] extends readonly (infer T)[] ? T[] : never;
 

@@ -1,8 +1,8 @@
 import { sample } from '@zkl/dev-tools/sample';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Story } from '../testing/story.js';
-import { DEFAULT_TICKS } from './tick-timeouts.js';
+import { Story } from '../testing/story.ts';
+import { DEFAULT_TICKS } from './tick-timeouts.ts';
 
 /** Three seconds with the default timing. Only then would the transport close a silent link. */
 const OUTAGE_TICKS_MAX = 6 * DEFAULT_TICKS.election;

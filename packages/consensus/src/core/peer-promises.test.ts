@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hasForgotten, PeerPromises } from './peer-promises.js';
+import { hasForgotten, PeerPromises } from './peer-promises.ts';
 
 const zxid = (epoch: number, counter: number) => ({ epoch, counter });
 

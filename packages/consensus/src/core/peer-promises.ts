@@ -1,5 +1,5 @@
-import type { ServerId } from './server-id.js';
-import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
+import type { ServerId } from './server-id.ts';
+import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.ts';
 
 /** A lower bound on what a peer has promised and stored, used to detect that it has lost data. */
 export interface Remembered {

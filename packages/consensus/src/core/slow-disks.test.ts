@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Story } from '../testing/story.js';
-import type { ConsensusCore } from './consensus-core.js';
-import { DEFAULT_TICKS } from './tick-timeouts.js';
+import { Story } from '../testing/story.ts';
+import type { ConsensusCore } from './consensus-core.ts';
+import { DEFAULT_TICKS } from './tick-timeouts.ts';
 
 /** The ticks in a second, with the default timing. */
 const SECOND = 40;

@@ -1,2 +1,2 @@
-export { LoopbackNetwork } from './loopback-network.js';
-export { MemoryLogStore, type MemoryLogStoreOptions } from './memory-log-store.js';
+export { LoopbackNetwork } from './loopback-network.ts';
+export { MemoryLogStore, type MemoryLogStoreOptions } from './memory-log-store.ts';

@@ -1,6 +1,6 @@
-import type { Message } from '../core/messages.js';
-import type { ServerId } from '../core/server-id.js';
-import type { PeerEvents, PeerTransport, SnapshotReader } from '../node/ports.js';
+import type { Message } from '../core/messages.ts';
+import type { ServerId } from '../core/server-id.ts';
+import type { PeerEvents, PeerTransport, SnapshotReader } from '../node/ports.ts';
 
 /**
  * Connects servers within one process, without sockets, for tests. Messages arrive in order, in a

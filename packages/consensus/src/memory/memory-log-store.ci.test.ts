@@ -1,6 +1,6 @@
 import { sample } from '@zkl/dev-tools/sample';
-import { logStoreSuite } from '../testing/log-store-suite.js';
-import { MemoryLogStore } from './memory-log-store.js';
+import { logStoreSuite } from '../testing/log-store-suite.ts';
+import { MemoryLogStore } from './memory-log-store.ts';
 
 logStoreSuite(
   'MemoryLogStore',

@@ -1,5 +1,5 @@
-import { endOf, endsAfter, type Block } from '../core/block.js';
-import { compareZxid, maxZxid, minZxid, sameZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
+import { endOf, endsAfter, type Block } from '../core/block.ts';
+import { compareZxid, maxZxid, minZxid, sameZxid, ZXID_ZERO, type Zxid } from '../core/zxid.ts';
 import {
   ARGUMENT_REFUSED,
   chainOfBlocksFault,
@@ -9,10 +9,10 @@ import {
   truncationFault,
   writeFault,
   zxidFault,
-} from '../node/log-store-checks.js';
-import type { HardState, LogRead, LogStore, LogWrite, RecoveredLog, SnapshotReader } from '../node/ports.js';
-import { splitSnapshot, type StateSnapshot } from '../node/snapshot/snapshot-prefix.js';
-import { StoredMemberLists } from '../node/stored-member-lists.js';
+} from '../node/log-store-checks.ts';
+import type { HardState, LogRead, LogStore, LogWrite, RecoveredLog, SnapshotReader } from '../node/ports.ts';
+import { splitSnapshot, type StateSnapshot } from '../node/snapshot/snapshot-prefix.ts';
+import { StoredMemberLists } from '../node/stored-member-lists.ts';
 
 export interface MemoryLogStoreOptions {
   /** The bytes of log to keep before the newest snapshot. Default 1 MiB. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Message } from '../core/messages.js';
-import { AckPacer } from './ack-pacer.js';
+import type { Message } from '../core/messages.ts';
+import { AckPacer } from './ack-pacer.ts';
 
 function congested() {
   const [sent, tasks] = [[] as string[], [] as (() => void)[]];

@@ -1,5 +1,5 @@
-import type { Envelope } from '../core/core-io.js';
-import type { PeerTransport } from './ports.js';
+import type { Envelope } from '../core/core-io.ts';
+import type { PeerTransport } from './ports.ts';
 
 /**
  * Work that follows from applied writes, and is done in later turns of the event loop.

@@ -1,14 +1,14 @@
 // What an application other than the zkl server may do to a node, including its mistakes.
 import { buffer, text } from 'node:stream/consumers';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Block } from '../core/block.js';
-import { ZXID_ZERO } from '../core/zxid.js';
-import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { linesOf, TextList, textListWith, type Overrides } from '../testing/sample-state-machine.js';
-import { ConsensusNode } from './consensus-node.js';
-import type { NodeOptions } from './options.js';
-import type { PeerTransport } from './ports.js';
-import { systemClock } from './system-clock.js';
+import type { Block } from '../core/block.ts';
+import { ZXID_ZERO } from '../core/zxid.ts';
+import { LoopbackNetwork, MemoryLogStore } from '../memory/index.ts';
+import { linesOf, TextList, textListWith, type Overrides } from '../testing/sample-state-machine.ts';
+import { ConsensusNode } from './consensus-node.ts';
+import type { NodeOptions } from './options.ts';
+import type { PeerTransport } from './ports.ts';
+import { systemClock } from './system-clock.ts';
 
 type Node = ConsensusNode<number>;
 type Options = Partial<NodeOptions<number>>;

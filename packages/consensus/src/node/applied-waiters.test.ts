@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { AppliedWaiters } from './applied-waiters.js';
+import { AppliedWaiters } from './applied-waiters.ts';
 
 const at = (counter: number) => ({ epoch: 1, counter });
 

@@ -1,4 +1,4 @@
-import { compareZxid, type Zxid } from '../core/zxid.js';
+import { compareZxid, type Zxid } from '../core/zxid.ts';
 
 interface Waiter {
   readonly zxid: Zxid;

@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import { BlockMaker } from '../testing/log-samples.js';
-import { MemoryLogStore } from '../memory/index.js';
-import { endOf, type Block } from '../core/block.js';
-import { Applier, type ApplierOptions } from './applier.js';
-import { systemClock } from './system-clock.js';
+import { BlockMaker } from '../testing/log-samples.ts';
+import { MemoryLogStore } from '../memory/index.ts';
+import { endOf, type Block } from '../core/block.ts';
+import { Applier, type ApplierOptions } from './applier.ts';
+import { systemClock } from './system-clock.ts';
 
 /** Creates an applier with one committed block, and records the callbacks that it schedules. */
 function withOneBlock(apply: (block: Block) => void, inMemory = true, options: Partial<ApplierOptions<number>> = {}) {

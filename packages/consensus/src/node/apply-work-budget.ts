@@ -1,5 +1,5 @@
-import type { Block } from '../core/block.js';
-import { splitOperations } from './block-payload-codec.js';
+import type { Block } from '../core/block.ts';
+import { splitOperations } from './block-payload-codec.ts';
 
 /**
  * Estimates how long the state machine needs for a write. Its size does not show that: a write of

@@ -1,5 +1,5 @@
 /** Checks of what an application passes to a node, which JavaScript callers get no types for. */
-import type { StateMachine } from './ports.js';
+import type { StateMachine } from './ports.ts';
 
 export const ASYNC_APPLY =
   'stateMachine.apply() must be synchronous, but returns a promise, which the node does not await. Proposals get no results, and state that changes after an await can be missing from reads and snapshots, or differ between replicas. Do asynchronous work before propose() or after it.';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { joinOperations, splitOperations, takeRoomBefore } from './block-payload-codec.js';
+import { joinOperations, splitOperations, takeRoomBefore } from './block-payload-codec.ts';
 
 describe('a block payload', () => {
   it("a block's payload decodes to the writes it was built from, including empty ones", async () => {

@@ -1,16 +1,16 @@
 // @module-tag stepped-clock
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { endOf, type Block } from '../core/block.js';
-import { formatZxid } from '../core/zxid.js';
-import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { ConsensusNode } from './consensus-node.js';
-import type { NodeStatus } from './node-status.js';
-import { splitOperations } from './block-payload-codec.js';
-import type { ProposalOutcome } from './proposal/pending-writes.js';
-import type { PeerTransport, StateMachine } from './ports.js';
-import { systemClock } from './system-clock.js';
-import type { WorkEstimate } from './apply-work-budget.js';
+import { endOf, type Block } from '../core/block.ts';
+import { formatZxid } from '../core/zxid.ts';
+import { LoopbackNetwork, MemoryLogStore } from '../memory/index.ts';
+import { ConsensusNode } from './consensus-node.ts';
+import type { NodeStatus } from './node-status.ts';
+import { splitOperations } from './block-payload-codec.ts';
+import type { ProposalOutcome } from './proposal/pending-writes.ts';
+import type { PeerTransport, StateMachine } from './ports.ts';
+import { systemClock } from './system-clock.ts';
+import type { WorkEstimate } from './apply-work-budget.ts';
 
 /** The CPU time that the test's state machines pretend to have used, in milliseconds. */
 let busyMs = 0;

@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { BlockMaker } from '../testing/log-samples.js';
-import { textListWith } from '../testing/sample-state-machine.js';
-import { CopyingStateMachine } from './copying-state-machine.js';
+import { BlockMaker } from '../testing/log-samples.ts';
+import { textListWith } from '../testing/sample-state-machine.ts';
+import { CopyingStateMachine } from './copying-state-machine.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

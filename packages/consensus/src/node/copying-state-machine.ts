@@ -1,7 +1,7 @@
-import type { Block } from '../core/block.js';
-import { copyBlock, copyBytes, copyChunks } from './defensive-copies.js';
-import type { Clock, StateMachine } from './ports.js';
-import { checkSnapshot, classOf } from './argument-checks.js';
+import type { Block } from '../core/block.ts';
+import { copyBlock, copyBytes, copyChunks } from './defensive-copies.ts';
+import type { Clock, StateMachine } from './ports.ts';
+import { checkSnapshot, classOf } from './argument-checks.ts';
 
 const READ_AHEAD_BYTES_MAX = 16 << 20;
 

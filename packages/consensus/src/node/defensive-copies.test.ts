@@ -1,11 +1,11 @@
 import { buffer } from 'node:stream/consumers';
 import { runInNewContext } from 'node:vm';
 import { expect, test, vi } from 'vitest';
-import type { Block } from '../core/block.js';
-import { ZXID_ZERO } from '../core/zxid.js';
-import { LoopbackNetwork } from '../memory/index.js';
-import { BlockMaker } from '../testing/log-samples.js';
-import { copyBlock, copyBytes, copyingTransport } from './defensive-copies.js';
+import type { Block } from '../core/block.ts';
+import { ZXID_ZERO } from '../core/zxid.ts';
+import { LoopbackNetwork } from '../memory/index.ts';
+import { BlockMaker } from '../testing/log-samples.ts';
+import { copyBlock, copyBytes, copyingTransport } from './defensive-copies.ts';
 
 test.each([1, 2])('the chunks of a transfer stay valid if only server %i copies them', async (copying) => {
   const network = new LoopbackNetwork();

@@ -1,9 +1,9 @@
 /** The copies by which a node shares no memory with its application: see `reuseBuffers`. */
-import type { Block } from '../core/block.js';
-import type { Message } from '../core/messages.js';
-import type { CopySource } from './snapshot/backup-source.js';
-import type { PeerTransport, SnapshotReader } from './ports.js';
-import { checkBytes } from './argument-checks.js';
+import type { Block } from '../core/block.ts';
+import type { Message } from '../core/messages.ts';
+import type { CopySource } from './snapshot/backup-source.ts';
+import type { PeerTransport, SnapshotReader } from './ports.ts';
+import { checkBytes } from './argument-checks.ts';
 
 /** The copy of a Buffer is a Buffer. Its own `slice` would return a view. */
 export function copyBytes(bytes: Uint8Array, subject: string): Uint8Array {

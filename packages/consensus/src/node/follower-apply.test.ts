@@ -1,10 +1,10 @@
 // Tests for when a follower applies a commit that arrives before its own disk write has finished.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { TextList } from '../testing/sample-state-machine.js';
-import { ConsensusNode } from './consensus-node.js';
-import { systemClock } from './system-clock.js';
-import { LIGHT_WRITES_MAX } from './turn-scheduler.js';
+import { LoopbackNetwork, MemoryLogStore } from '../memory/index.ts';
+import { TextList } from '../testing/sample-state-machine.ts';
+import { ConsensusNode } from './consensus-node.ts';
+import { systemClock } from './system-clock.ts';
+import { LIGHT_WRITES_MAX } from './turn-scheduler.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Input } from '../core/core-io.js';
-import { InputQueue } from './input-queue.js';
+import type { Input } from '../core/core-io.ts';
+import { InputQueue } from './input-queue.ts';
 
 const up = (peer: number): Input => ({ kind: 'peerUp', peer });
 const installed = (counter: number): Input => ({

@@ -1,4 +1,4 @@
-import type { Input } from '../core/core-io.js';
+import type { Input } from '../core/core-io.ts';
 
 type Installed = Extract<Input, { kind: 'snapshotInstalled' }>;
 

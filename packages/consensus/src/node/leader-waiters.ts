@@ -1,5 +1,5 @@
-import type { ServerId } from '../core/server-id.js';
-import type { NodeStatus } from './node-status.js';
+import type { ServerId } from '../core/server-id.ts';
+import type { NodeStatus } from './node-status.ts';
 
 /** The pending calls of `ConsensusNode.waitForLeader`. */
 export class LeaderWaiters {

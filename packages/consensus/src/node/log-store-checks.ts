@@ -3,14 +3,14 @@
  * so that nothing is acknowledged that recovery would reject or change. Each `...Fault` function
  * returns a text that starts with the name of the invalid field, or undefined.
  */
-import { type Block, endOf, endsAfter, follows } from '../core/block.js';
-import { SERVER_ID_MAX } from '../core/server-id.js';
-import { compareZxid, COUNTER_MAX, sameZxid, type Zxid, ZXID_ZERO } from '../core/zxid.js';
-import { asError } from './as-error.js';
-import { copyBytes } from './defensive-copies.js';
-import { decodeMemberList, encodeMemberList } from './member-list-codec.js';
-import type { LogRead, LogWrite } from './ports.js';
-import { classOf, isBytes } from './argument-checks.js';
+import { type Block, endOf, endsAfter, follows } from '../core/block.ts';
+import { SERVER_ID_MAX } from '../core/server-id.ts';
+import { compareZxid, COUNTER_MAX, sameZxid, type Zxid, ZXID_ZERO } from '../core/zxid.ts';
+import { asError } from './as-error.ts';
+import { copyBytes } from './defensive-copies.ts';
+import { decodeMemberList, encodeMemberList } from './member-list-codec.ts';
+import type { LogRead, LogWrite } from './ports.ts';
+import { classOf, isBytes } from './argument-checks.ts';
 
 type Fault = string | undefined;
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { DEFAULT_TIMING } from './options.js';
-import { LongWritePause } from './long-write-pause.js';
+import { DEFAULT_TIMING } from './options.ts';
+import { LongWritePause } from './long-write-pause.ts';
 
 function excusedMs(pause: LongWritePause): number {
   let ms = 0;

@@ -1,4 +1,4 @@
-import type { TimingOptions } from './options.js';
+import type { TimingOptions } from './options.ts';
 
 /**
  * All servers start a long write together, but a slower one ends it later. A server does not count

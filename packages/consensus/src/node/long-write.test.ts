@@ -1,11 +1,11 @@
 // Tests for how long a node tolerates a silent peer around a long write, under fake timers.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Block } from '../core/block.js';
-import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { TextList } from '../testing/sample-state-machine.js';
-import { ConsensusNode } from './consensus-node.js';
-import { DEFAULT_TIMING } from './options.js';
-import { systemClock } from './system-clock.js';
+import type { Block } from '../core/block.ts';
+import { LoopbackNetwork, MemoryLogStore } from '../memory/index.ts';
+import { TextList } from '../testing/sample-state-machine.ts';
+import { ConsensusNode } from './consensus-node.ts';
+import { DEFAULT_TIMING } from './options.ts';
+import { systemClock } from './system-clock.ts';
 
 const { electionTimeoutMs, tickMs } = DEFAULT_TIMING;
 /** A write is one byte, which is its work. This is the least work of a long write. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MEMBERS_MAX, type MemberList } from '../core/member-list.js';
+import { MEMBERS_MAX, type MemberList } from '../core/member-list.ts';
 import {
   ADDRESS_BYTES_MAX,
   decodeLoggedMemberList,
@@ -8,7 +8,7 @@ import {
   encodeMemberList,
   MEMBER_LIST_BYTES_MAX,
   MemberListError,
-} from './member-list-codec.js';
+} from './member-list-codec.ts';
 
 const JOINT: MemberList = {
   voters: [[1], [258]],

@@ -9,7 +9,7 @@
  *
  * A logged list is the uint32 epoch and the uint32 counter of its zxid, followed by the list.
  */
-import { memberListFault, MEMBERS_MAX, type LoggedMemberList, type MemberList } from '../core/member-list.js';
+import { memberListFault, MEMBERS_MAX, type LoggedMemberList, type MemberList } from '../core/member-list.ts';
 
 const FLAG_WANTS_VOTE = 1;
 const FLAG_REMOVED = 2;

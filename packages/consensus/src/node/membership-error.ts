@@ -1,4 +1,4 @@
-import type { ChangeRefusal, TransferRefusal } from '../core/core-io.js';
+import type { ChangeRefusal, TransferRefusal } from '../core/core-io.ts';
 
 /** Why a membership change or a leadership transfer failed. */
 export type MembershipErrorCode =

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { MembershipRequests } from './membership-requests.js';
+import { MembershipRequests } from './membership-requests.ts';
 
 it('a stop gives each change its true outcome: committed, in progress, or not begun', async () => {
   const requests = new MembershipRequests(vi.fn());

@@ -1,8 +1,8 @@
-import type { Input, MemberChange, Ready } from '../core/core-io.js';
-import type { ServerId } from '../core/server-id.js';
-import type { Zxid } from '../core/zxid.js';
-import { addressFault } from './member-list-codec.js';
-import { MembershipError, type MembershipErrorCode } from './membership-error.js';
+import type { Input, MemberChange, Ready } from '../core/core-io.ts';
+import type { ServerId } from '../core/server-id.ts';
+import type { Zxid } from '../core/zxid.ts';
+import { addressFault } from './member-list-codec.ts';
+import { MembershipError, type MembershipErrorCode } from './membership-error.ts';
 
 type RequestInput = Extract<Input, { kind: 'changeMembers' | 'transferLeadership' }>;
 

@@ -1,14 +1,14 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { MemberChange } from '../core/core-io.js';
-import { ZXID_ZERO } from '../core/zxid.js';
-import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { ConsensusNode } from './consensus-node.js';
-import type { NodeStatus } from './node-status.js';
-import { splitOperations } from './block-payload-codec.js';
-import type { ProposalOutcome } from './proposal/pending-writes.js';
-import type { StateMachine } from './ports.js';
-import { TestClock } from '../testing/test-clock.js';
+import type { MemberChange } from '../core/core-io.ts';
+import { ZXID_ZERO } from '../core/zxid.ts';
+import { LoopbackNetwork, MemoryLogStore } from '../memory/index.ts';
+import { ConsensusNode } from './consensus-node.ts';
+import type { NodeStatus } from './node-status.ts';
+import { splitOperations } from './block-payload-codec.ts';
+import type { ProposalOutcome } from './proposal/pending-writes.ts';
+import type { StateMachine } from './ports.ts';
+import { TestClock } from '../testing/test-clock.ts';
 
 /** A state machine that counts writes. `restore` throws if a snapshot has any extra bytes. */
 class Counter implements StateMachine<number> {

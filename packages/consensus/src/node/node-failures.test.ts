@@ -2,13 +2,13 @@
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { TextList } from '../testing/sample-state-machine.js';
-import { Applier } from './applier.js';
-import { ConsensusNode } from './consensus-node.js';
-import { isSameAnnouncement } from './node-status.js';
-import { DEFAULT_TIMING, type NodeOptions } from './options.js';
-import { systemClock } from './system-clock.js';
+import { LoopbackNetwork, MemoryLogStore } from '../memory/index.ts';
+import { TextList } from '../testing/sample-state-machine.ts';
+import { Applier } from './applier.ts';
+import { ConsensusNode } from './consensus-node.ts';
+import { isSameAnnouncement } from './node-status.ts';
+import { DEFAULT_TIMING, type NodeOptions } from './options.ts';
+import { systemClock } from './system-clock.ts';
 
 let network: LoopbackNetwork;
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);

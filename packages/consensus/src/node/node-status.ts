@@ -1,9 +1,9 @@
-import type { PeerProgress } from '../core/learner-progress.js';
-import type { Role, Withdrawal } from '../core/core-io.js';
-import type { LoggedMemberList } from '../core/member-list.js';
-import type { Standing } from '../core/messages.js';
-import type { ServerId } from '../core/server-id.js';
-import { compareZxid, sameZxid, type Zxid } from '../core/zxid.js';
+import type { PeerProgress } from '../core/learner-progress.ts';
+import type { Role, Withdrawal } from '../core/core-io.ts';
+import type { LoggedMemberList } from '../core/member-list.ts';
+import type { Standing } from '../core/messages.ts';
+import type { ServerId } from '../core/server-id.ts';
+import { compareZxid, sameZxid, type Zxid } from '../core/zxid.ts';
 
 /** The member list in effect on a server, which is the latest one in its log. */
 export interface MembersStatus extends LoggedMemberList {

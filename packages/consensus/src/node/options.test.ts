@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { CoreContext } from '../core/core-context.js';
-import { Learner } from '../core/learner.js';
-import { ZXID_ZERO } from '../core/zxid.js';
-import { DEFAULT_TIMING, ticksOf } from './options.js';
+import { CoreContext } from '../core/core-context.ts';
+import { Learner } from '../core/learner.ts';
+import { ZXID_ZERO } from '../core/zxid.ts';
+import { DEFAULT_TIMING, ticksOf } from './options.ts';
 
 it.each([
   [500, 0, 500],

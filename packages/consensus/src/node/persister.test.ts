@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import type { Block } from '../core/block.js';
-import type { PersistBatch } from '../core/core-io.js';
-import { Persister, releasedBy } from './persister.js';
-import type { LogStore, LogWrite } from './ports.js';
+import type { Block } from '../core/block.ts';
+import type { PersistBatch } from '../core/core-io.ts';
+import { Persister, releasedBy } from './persister.ts';
+import type { LogStore, LogWrite } from './ports.ts';
 
 const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 1 });
 

@@ -1,7 +1,7 @@
-import { weightOfAll } from '../core/block.js';
-import type { Envelope, PersistBatch } from '../core/core-io.js';
-import type { LogStore, LogWrite } from './ports.js';
-import { asError } from './as-error.js';
+import { weightOfAll } from '../core/block.ts';
+import type { Envelope, PersistBatch } from '../core/core-io.ts';
+import type { LogStore, LogWrite } from './ports.ts';
+import { asError } from './as-error.ts';
 
 /**
  * The maximum size of one group commit. A learner that is catching up acknowledges each group, so

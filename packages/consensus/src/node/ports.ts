@@ -1,8 +1,8 @@
-import type { Block } from '../core/block.js';
-import type { LoggedMemberList } from '../core/member-list.js';
-import type { Message } from '../core/messages.js';
-import type { ServerId } from '../core/server-id.js';
-import type { Zxid } from '../core/zxid.js';
+import type { Block } from '../core/block.ts';
+import type { LoggedMemberList } from '../core/member-list.ts';
+import type { Message } from '../core/messages.ts';
+import type { ServerId } from '../core/server-id.ts';
+import type { Zxid } from '../core/zxid.ts';
 
 /**
  * The ports of a consensus node: the interfaces through which the driver reaches the disk, the

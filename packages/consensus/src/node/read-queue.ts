@@ -1,4 +1,4 @@
-import type { RefusalReason } from '../core/core-io.js';
+import type { RefusalReason } from '../core/core-io.ts';
 
 /** Called with undefined when the read may be served, or with the reason why it was rejected. */
 export type ReadDone = (refusal: RefusalReason | undefined) => void;

@@ -1,9 +1,9 @@
-import type { ConsensusCore } from '../core/consensus-core.js';
-import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
-import type { Applier } from './applier.js';
-import { isSameAnnouncement, isSameList, membersStatusOf, type Announcement, type NodeStatus } from './node-status.js';
-import type { LogStore, RecoveredLog } from './ports.js';
-import type { Snapshots } from './snapshot/snapshots.js';
+import type { ConsensusCore } from '../core/consensus-core.ts';
+import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.ts';
+import type { Applier } from './applier.ts';
+import { isSameAnnouncement, isSameList, membersStatusOf, type Announcement, type NodeStatus } from './node-status.ts';
+import type { LogStore, RecoveredLog } from './ports.ts';
+import type { Snapshots } from './snapshot/snapshots.ts';
 
 /** The parts of a node that its status is computed from. */
 export interface StatusSource {

@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
-import { TextList } from '../testing/sample-state-machine.js';
-import { ConsensusNode } from './consensus-node.js';
-import { systemClock } from './system-clock.js';
+import { LoopbackNetwork, MemoryLogStore } from '../memory/index.ts';
+import { TextList } from '../testing/sample-state-machine.ts';
+import { ConsensusNode } from './consensus-node.ts';
+import { systemClock } from './system-clock.ts';
 
 const START_STEPS = ['open', 'openSnapshot', 'restore', 'beforeVoting', 'listen'] as const;
 type Step = (typeof START_STEPS)[number] | 'unlisten' | 'close';

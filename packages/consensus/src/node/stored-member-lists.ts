@@ -1,7 +1,7 @@
-import { endOf, type Block } from '../core/block.js';
-import type { LoggedMemberList } from '../core/member-list.js';
-import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
-import type { StateSnapshot } from './snapshot/snapshot-prefix.js';
+import { endOf, type Block } from '../core/block.ts';
+import type { LoggedMemberList } from '../core/member-list.ts';
+import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.ts';
+import type { StateSnapshot } from './snapshot/snapshot-prefix.ts';
 
 /**
  * Computes `RecoveredLog.memberLists` for a log store. While it recovers, the store reports every

@@ -1,4 +1,4 @@
-import type { Clock } from './ports.js';
+import type { Clock } from './ports.ts';
 
 /** A promise reaction is cheaper than `queueMicrotask`, which creates an async resource. */
 const RESOLVED = Promise.resolve();

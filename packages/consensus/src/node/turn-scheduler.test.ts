@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { TurnScheduler } from './turn-scheduler.js';
+import { TurnScheduler } from './turn-scheduler.ts';
 
 function setUp() {
   const calls: string[] = [];

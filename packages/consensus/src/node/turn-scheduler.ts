@@ -1,5 +1,5 @@
-import type { Block } from '../core/block.js';
-import type { Clock } from './ports.js';
+import type { Block } from '../core/block.ts';
+import type { Clock } from './ports.ts';
 
 /** The load is light once this many blocks in a row had at most `LIGHT_WRITES_MAX` writes. */
 const LIGHT_BLOCKS = 4;

@@ -1,7 +1,7 @@
-import type { Block } from '../core/block.js';
-import { endOf } from '../core/block.js';
-import type { MemberList } from '../core/member-list.js';
-import { type Zxid, ZXID_ZERO } from '../core/zxid.js';
+import type { Block } from '../core/block.ts';
+import { endOf } from '../core/block.ts';
+import type { MemberList } from '../core/member-list.ts';
+import { type Zxid, ZXID_ZERO } from '../core/zxid.ts';
 
 /** Generates consecutive blocks with distinguishable contents. */
 export class BlockMaker {

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { type Block, endOf } from '../core/block.js';
-import { type Zxid, ZXID_ZERO } from '../core/zxid.js';
-import type { LogStore, RecoveredLog } from '../node/ports.js';
-import { BlockMaker, type ComparableBlock, comparableBlock, digest } from './log-samples.js';
+import { type Block, endOf } from '../core/block.ts';
+import { type Zxid, ZXID_ZERO } from '../core/zxid.ts';
+import type { LogStore, RecoveredLog } from '../node/ports.ts';
+import { BlockMaker, type ComparableBlock, comparableBlock, digest } from './log-samples.ts';
 
 /**
  * The storage for one test of the suite. It starts empty, and persists from one store to the next.

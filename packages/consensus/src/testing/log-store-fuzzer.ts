@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import { type Block, endOf } from '../core/block.js';
-import { compareZxid, type Zxid, ZXID_ZERO } from '../core/zxid.js';
-import type { HardState } from '../node/ports.js';
-import { type ComparableBlock, comparableBlock, digest, pattern, sampleMemberList } from './log-samples.js';
-import { joinBytes, type StoreFixture } from './log-store-fixture.js';
-import { generator } from './log-store-model.js';
+import { type Block, endOf } from '../core/block.ts';
+import { compareZxid, type Zxid, ZXID_ZERO } from '../core/zxid.ts';
+import type { HardState } from '../node/ports.ts';
+import { type ComparableBlock, comparableBlock, digest, pattern, sampleMemberList } from './log-samples.ts';
+import { joinBytes, type StoreFixture } from './log-store-fixture.ts';
+import { generator } from './log-store-model.ts';
 
 const ODD_VALUES: readonly unknown[] = [0, -1, 1.5, NaN, 2 ** 32, 70_000, '1', null];
 const NOT_BYTES: readonly unknown[] = ['text', [1, 2], new Uint16Array([300]), new ArrayBuffer(3), undefined];

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import type { Block } from '../core/block.js';
-import { endOf } from '../core/block.js';
-import { compareZxid, sameZxid, type Zxid, ZXID_ZERO } from '../core/zxid.js';
-import type { HardState, LogRead } from '../node/ports.js';
-import { type ComparableBlock, comparableBlock, digest, pattern } from './log-samples.js';
-import type { StoreFixture } from './log-store-fixture.js';
+import type { Block } from '../core/block.ts';
+import { endOf } from '../core/block.ts';
+import { compareZxid, sameZxid, type Zxid, ZXID_ZERO } from '../core/zxid.ts';
+import type { HardState, LogRead } from '../node/ports.ts';
+import { type ComparableBlock, comparableBlock, digest, pattern } from './log-samples.ts';
+import type { StoreFixture } from './log-store-fixture.ts';
 
 type ComparableRead =
   | Exclude<LogRead, { kind: 'blocks' }>

@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Block } from '../core/block.js';
-import { endOf } from '../core/block.js';
-import { ZXID_ZERO } from '../core/zxid.js';
-import type { LogRead } from '../node/ports.js';
-import { comparableBlock, digest, pattern } from './log-samples.js';
-import { StoreFixture, joinBytes, type LogStoreData } from './log-store-fixture.js';
-import { MisuseRun } from './log-store-fuzzer.js';
-import { runRandomOperations } from './log-store-model.js';
-import { memberListTests } from './member-list-suite.js';
+import type { Block } from '../core/block.ts';
+import { endOf } from '../core/block.ts';
+import { ZXID_ZERO } from '../core/zxid.ts';
+import type { LogRead } from '../node/ports.ts';
+import { comparableBlock, digest, pattern } from './log-samples.ts';
+import { StoreFixture, joinBytes, type LogStoreData } from './log-store-fixture.ts';
+import { MisuseRun } from './log-store-fuzzer.ts';
+import { runRandomOperations } from './log-store-model.ts';
+import { memberListTests } from './member-list-suite.ts';
 
 /**
  * Defines the tests that every LogStore must pass. Call it in a Vitest file, with a function that

@@ -1,10 +1,10 @@
 import { expect, it, type TestContext } from 'vitest';
-import { endOf, type Block } from '../core/block.js';
-import type { LoggedMemberList } from '../core/member-list.js';
-import { ZXID_ZERO } from '../core/zxid.js';
-import { encodeSnapshotPrefix } from '../node/snapshot/snapshot-prefix.js';
-import { comparableBlock, digest, pattern, sampleMemberList } from './log-samples.js';
-import { joinBytes, type StoreFixture } from './log-store-fixture.js';
+import { endOf, type Block } from '../core/block.ts';
+import type { LoggedMemberList } from '../core/member-list.ts';
+import { ZXID_ZERO } from '../core/zxid.ts';
+import { encodeSnapshotPrefix } from '../node/snapshot/snapshot-prefix.ts';
+import { comparableBlock, digest, pattern, sampleMemberList } from './log-samples.ts';
+import { joinBytes, type StoreFixture } from './log-store-fixture.ts';
 
 /** The part of the log store suite for stores that set `storesMemberLists`. Others skip it. */
 export function memberListTests(startAny: () => Promise<StoreFixture>): void {

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Message } from '../core/messages.js';
-import type { ServerId } from '../core/server-id.js';
-import type { Zxid } from '../core/zxid.js';
-import type { PeerEvents, PeerTransport, SnapshotReader } from '../node/ports.js';
-import { comparable, sampleMembershipMessages, sampleMessages } from './sample-messages.js';
+import type { Message } from '../core/messages.ts';
+import type { ServerId } from '../core/server-id.ts';
+import type { Zxid } from '../core/zxid.ts';
+import type { PeerEvents, PeerTransport, SnapshotReader } from '../node/ports.ts';
+import { comparable, sampleMembershipMessages, sampleMessages } from './sample-messages.ts';
 
 /** The set of transports that one test of the suite uses. */
 export interface PeerTransportCluster {

@@ -1,6 +1,6 @@
-import { CoreContext, type CoreOptions, type CoreRecovery } from '../core/core-context.js';
-import type { Message } from '../core/messages.js';
-import type { Zxid } from '../core/zxid.js';
+import { CoreContext, type CoreOptions, type CoreRecovery } from '../core/core-context.ts';
+import type { Message } from '../core/messages.ts';
+import type { Zxid } from '../core/zxid.ts';
 
 export const zxidOf = (epoch: number, counter: number): Zxid => ({ epoch, counter });
 

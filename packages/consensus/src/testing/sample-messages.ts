@@ -1,6 +1,6 @@
-import type { Block } from '../core/block.js';
-import type { Message } from '../core/messages.js';
-import { sampleMemberList } from './log-samples.js';
+import type { Block } from '../core/block.ts';
+import type { Message } from '../core/messages.ts';
+import { sampleMemberList } from './log-samples.ts';
 
 /** Returns one message of each kind, with the extreme values of its numeric fields. */
 export function sampleMessages(): Message[] {

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
-import type { Block } from '../core/block.js';
-import { splitOperations } from '../node/block-payload-codec.js';
-import type { StateMachine } from '../node/ports.js';
+import type { Block } from '../core/block.ts';
+import { splitOperations } from '../node/block-payload-codec.ts';
+import type { StateMachine } from '../node/ports.ts';
 
 /** A correct state machine, whose methods tests replace with faulty ones. */
 export class TextList implements StateMachine<number> {

@@ -1,8 +1,8 @@
 import { expect, vi } from 'vitest';
-import type { Block } from '../core/block.js';
-import { copyBlock } from '../node/defensive-copies.js';
-import { joinOperations } from '../node/block-payload-codec.js';
-import type { StateMachine } from '../node/ports.js';
+import type { Block } from '../core/block.ts';
+import { copyBlock } from '../node/defensive-copies.ts';
+import { joinOperations } from '../node/block-payload-codec.ts';
+import type { StateMachine } from '../node/ports.ts';
 import {
   ASYNC_APPLY,
   checkBytes,
@@ -10,8 +10,8 @@ import {
   checkSnapshot,
   checkStateMachine,
   isPromise,
-} from '../node/argument-checks.js';
-import { BlockMaker, sampleMemberList } from './log-samples.js';
+} from '../node/argument-checks.ts';
+import { BlockMaker, sampleMemberList } from './log-samples.ts';
 
 /** The state machine that `stateMachineSuite` tests, and the writes to test it with. */
 export interface StateMachineSubject<M> {

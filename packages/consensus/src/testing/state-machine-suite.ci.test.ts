@@ -1,9 +1,9 @@
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import type { Block } from '../core/block.js';
-import { STATE_MACHINE_CHECKS } from './state-machine-checks.js';
-import { stateMachineSuite } from './state-machine-suite.js';
-import { linesOf, TextList, textListWith, type Overrides } from './sample-state-machine.js';
+import type { Block } from '../core/block.ts';
+import { STATE_MACHINE_CHECKS } from './state-machine-checks.ts';
+import { stateMachineSuite } from './state-machine-suite.ts';
+import { linesOf, TextList, textListWith, type Overrides } from './sample-state-machine.ts';
 
 const subject = {
   create: () => new TextList(),

@@ -1,6 +1,6 @@
 import { describe, it } from 'vitest';
-import { STATE_MACHINE_CHECKS, type StateMachineSubject } from './state-machine-checks.js';
-import type { StateMachine } from '../node/ports.js';
+import { STATE_MACHINE_CHECKS, type StateMachineSubject } from './state-machine-checks.ts';
+import type { StateMachine } from '../node/ports.ts';
 
 /**
  * Defines the tests that every StateMachine must pass: equal results on two replicas, a snapshot

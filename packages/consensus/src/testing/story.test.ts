@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { runStory } from './story.js';
+import { runStory } from './story.ts';
 
 const DISABLED_RULES = /^(cluster \d+) without .*$/m;
 

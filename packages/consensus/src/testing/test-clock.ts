@@ -1,4 +1,4 @@
-import type { Clock } from '../node/ports.js';
+import type { Clock } from '../node/ports.ts';
 
 interface Alarm {
   readonly periodMs: number;

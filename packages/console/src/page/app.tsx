@@ -1,16 +1,16 @@
 import { useEffect, useState } from 'preact/hooks';
-import { clock } from './format.js';
-import { Failures } from './ui/action-failures.js';
-import { Logo } from './ui/icon.js';
-import { leadership } from './app-shell/cluster-state.js';
-import { caller, identity, refusal } from './app-shell/connection.js';
-import { isProxied } from './app-shell/credentials.js';
-import { Header } from './header.js';
-import { outage, type Outage } from './app-shell/connection-heartbeat.js';
-import { PAGES } from './pages.js';
-import { route } from './app-shell/router.js';
-import { SignInDialog, SignInPage } from './sign-in.js';
-import { signOut } from './sign-out.js';
+import { clock } from './format.ts';
+import { Failures } from './ui/action-failures.tsx';
+import { Logo } from './ui/icon.tsx';
+import { leadership } from './app-shell/cluster-state.ts';
+import { caller, identity, refusal } from './app-shell/connection.ts';
+import { isProxied } from './app-shell/credentials.ts';
+import { Header } from './header.tsx';
+import { outage, type Outage } from './app-shell/connection-heartbeat.ts';
+import { PAGES } from './pages.ts';
+import { route } from './app-shell/router.ts';
+import { SignInDialog, SignInPage } from './sign-in.tsx';
+import { signOut } from './sign-out.ts';
 
 const NEEDS_LINK = 'Open the link that zkl console has printed last. Each link works once.';
 

@@ -1,7 +1,7 @@
 // @module-tag stepped-clock
 import { createClient, ZklError } from '@zkl/client-sdk/web';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { bytes, duration, failureOf, messageOf, shortDuration, zxidText } from './format.js';
+import { bytes, duration, failureOf, messageOf, shortDuration, zxidText } from './format.ts';
 
 it('formats sizes without rounding up to 1000 of a unit', () => {
   expect([999, 1_000, 999_949, 999_950, 999_950_000].map(bytes)).toEqual([

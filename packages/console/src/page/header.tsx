@@ -1,14 +1,14 @@
 import { KeyRound, LogOut } from 'lucide';
-import { summarizeHealth } from './cluster/health.js';
-import { escapeControls } from './format.js';
-import { Icon, Logo } from './ui/icon.js';
-import { leadership, overview } from './app-shell/cluster-state.js';
-import { identity } from './app-shell/connection.js';
-import { isProxied } from './app-shell/credentials.js';
-import { outage } from './app-shell/connection-heartbeat.js';
-import { linkTo } from './app-shell/view-links.js';
-import type { Page } from './pages.js';
-import { signOut } from './sign-out.js';
+import { summarizeHealth } from './cluster/health.ts';
+import { escapeControls } from './format.ts';
+import { Icon, Logo } from './ui/icon.tsx';
+import { leadership, overview } from './app-shell/cluster-state.ts';
+import { identity } from './app-shell/connection.ts';
+import { isProxied } from './app-shell/credentials.ts';
+import { outage } from './app-shell/connection-heartbeat.ts';
+import { linkTo } from './app-shell/view-links.ts';
+import type { Page } from './pages.ts';
+import { signOut } from './sign-out.ts';
 
 interface HeaderProps {
   readonly pages: readonly Page[];

@@ -1,8 +1,8 @@
 import { Activity, CalendarClock, FolderTree, Gauge, Lock, Network, Users, type IconNode } from 'lucide';
 import type { ComponentType } from 'preact';
-import { ClusterPage } from './cluster/cluster-page.js';
-import { lazy } from './ui/lazy.js';
-import { mayInCluster, readableRoots } from './app-shell/connection.js';
+import { ClusterPage } from './cluster/cluster-page.tsx';
+import { lazy } from './ui/lazy.tsx';
+import { mayInCluster, readableRoots } from './app-shell/connection.ts';
 
 export interface Page {
   /** The first segment of its address. */
@@ -23,42 +23,42 @@ export const PAGES: readonly Page[] = [
     id: 'tree',
     name: 'Tree',
     icon: FolderTree,
-    View: lazy(async () => (await import('./tree/tree-page.js')).TreePage),
+    View: lazy(async () => (await import('./tree/tree-page.tsx')).TreePage),
     isAllowed: mayRead,
   },
   {
     id: 'locks',
     name: 'Locks',
     icon: Lock,
-    View: lazy(async () => (await import('./locks/locks-page.js')).LocksPage),
+    View: lazy(async () => (await import('./locks/locks-page.tsx')).LocksPage),
     isAllowed: mayRead,
   },
   {
     id: 'schedules',
     name: 'Schedules',
     icon: CalendarClock,
-    View: lazy(async () => (await import('./schedules/schedules-page.js')).SchedulesPage),
+    View: lazy(async () => (await import('./schedules/schedules-page.tsx')).SchedulesPage),
     isAllowed: mayRead,
   },
   {
     id: 'sessions',
     name: 'Sessions',
     icon: Users,
-    View: lazy(async () => (await import('./sessions/sessions-page.js')).SessionsPage),
+    View: lazy(async () => (await import('./sessions/sessions-page.tsx')).SessionsPage),
     isAllowed: mayObserve,
   },
   {
     id: 'clients',
     name: 'Clients',
     icon: Gauge,
-    View: lazy(async () => (await import('./clients/clients-page.js')).ClientsPage),
+    View: lazy(async () => (await import('./clients/clients-page.tsx')).ClientsPage),
     isAllowed: mayObserve,
   },
   {
     id: 'changes',
     name: 'Changes',
     icon: Activity,
-    View: lazy(async () => (await import('./changes/changes-page.js')).ChangesPage),
+    View: lazy(async () => (await import('./changes/changes-page.tsx')).ChangesPage),
     isAllowed: mayRead,
   },
 ];

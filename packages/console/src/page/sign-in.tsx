@@ -1,9 +1,9 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { escapeControls, messageOf } from './format.js';
-import { Logo } from './ui/icon.js';
-import { tabStorage, TOKEN_KEY } from './app-shell/browser-storage.js';
-import { caller, refusal } from './app-shell/connection.js';
-import { acceptsTokens, isProxied, signIn } from './app-shell/credentials.js';
+import { escapeControls, messageOf } from './format.ts';
+import { Logo } from './ui/icon.tsx';
+import { tabStorage, TOKEN_KEY } from './app-shell/browser-storage.ts';
+import { caller, refusal } from './app-shell/connection.ts';
+import { acceptsTokens, isProxied, signIn } from './app-shell/credentials.ts';
 
 /** Shown instead of the console while the caller may use no page. */
 export function SignInPage({ onSignOut }: { readonly onSignOut: () => void }) {

@@ -1,6 +1,6 @@
-import { plural } from './format.js';
-import { forgetCredentials } from './app-shell/credentials.js';
-import { draftPaths, setDraft } from './value/drafts.js';
+import { plural } from './format.ts';
+import { forgetCredentials } from './app-shell/credentials.ts';
+import { draftPaths, setDraft } from './value/drafts.ts';
 
 /** Asks before it removes anything, because the browser's own question would come too late. */
 export function signOut(): void {

@@ -1,6 +1,6 @@
 import { escapeControls } from '@zkl/client-sdk/inspect';
 import { THRESHOLDS } from '@zkl/client-sdk/internal/facts';
-import type { ClusterFacts } from './cluster-facts.js';
+import type { ClusterFacts } from './cluster-facts.ts';
 
 /** The servers of a new cluster start within about this time of each other. */
 const START_SPREAD_MS = 30_000;

@@ -1,6 +1,6 @@
 /** The connections between voters. Followers need them only to elect the next leader. */
-import type { MemberFacts, QuorumFacts } from './cluster-facts.js';
-import { quorumSizeOf, servingVotersOf, spareVotersOf } from './quorum.js';
+import type { MemberFacts, QuorumFacts } from './cluster-facts.ts';
+import { quorumSizeOf, servingVotersOf, spareVotersOf } from './quorum.ts';
 
 /** Bounds the search. It understates only the tolerance of nine voters or more. */
 const FAILURES_SEARCHED_MAX = 3;

@@ -2,11 +2,11 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { CheckDataResponseSchema, DiagnosticsSchema } from '@zkl/protocol/lean-inspect';
 import { expect, it } from 'vitest';
 import type { ClusterLevel, ServerStatus } from '@zkl/client-sdk';
-import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
-import { notCheckedOf } from './unchecked-problems.js';
-import { observationsOf } from './diagnostic-notes.js';
-import { indispensableVotersOf, toleratedFailuresOf } from './election-failure-tolerance.js';
-import { findProblems } from './find-problems.js';
+import type { ClusterFacts, MemberFacts } from './cluster-facts.ts';
+import { notCheckedOf } from './unchecked-problems.ts';
+import { observationsOf } from './diagnostic-notes.ts';
+import { indispensableVotersOf, toleratedFailuresOf } from './election-failure-tolerance.ts';
+import { findProblems } from './find-problems.ts';
 
 const GIB = 2 ** 30;
 

@@ -8,14 +8,14 @@ import {
   type DataFacts,
   type ServerReport,
 } from '@zkl/client-sdk/internal/facts';
-import { bytes } from '../texts/format-bytes.js';
-import { shellQuote } from '../texts/shell-quote.js';
-import { pageOf, PROBLEMS, type ProblemName, type Severity } from './problem-catalog.js';
-import { dataSizeOf } from './data-size.js';
-import { describeDeadlock } from './deadlocks.js';
-import type { ClusterFacts, MemberFacts } from './cluster-facts.js';
-import { disconnectedVotersOf, indispensableVotersOf } from './election-failure-tolerance.js';
-import { isLeaderUnknown, isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
+import { bytes } from '../texts/format-bytes.ts';
+import { shellQuote } from '../texts/shell-quote.ts';
+import { pageOf, PROBLEMS, type ProblemName, type Severity } from './problem-catalog.ts';
+import { dataSizeOf } from './data-size.ts';
+import { describeDeadlock } from './deadlocks.ts';
+import type { ClusterFacts, MemberFacts } from './cluster-facts.ts';
+import { disconnectedVotersOf, indispensableVotersOf } from './election-failure-tolerance.ts';
+import { isLeaderUnknown, isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.ts';
 
 type Diagnostics = NonNullable<ServerReport['diagnostics']>;
 type FullQuota = DataFacts['fullQuotas'][number];

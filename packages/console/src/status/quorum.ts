@@ -1,6 +1,6 @@
 /** Who leads, who serves, and how many more failures the cluster tolerates. */
 import type { ServerStatus } from '@zkl/client-sdk';
-import type { MemberFacts, QuorumFacts } from './cluster-facts.js';
+import type { MemberFacts, QuorumFacts } from './cluster-facts.ts';
 
 export type MemberState =
   | 'leader'

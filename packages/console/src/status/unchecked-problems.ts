@@ -1,7 +1,7 @@
 import { REQUEST_FAILED } from '@zkl/client-sdk/internal/facts';
-import { PROBLEMS, type ProblemName } from './problem-catalog.js';
-import type { ClusterFacts } from './cluster-facts.js';
-import { isLeaderUnknown } from './quorum.js';
+import { PROBLEMS, type ProblemName } from './problem-catalog.ts';
+import type { ClusterFacts } from './cluster-facts.ts';
+import { isLeaderUnknown } from './quorum.ts';
 
 /** Problems that the facts could not show, wholly or on some servers. */
 export interface NotChecked {

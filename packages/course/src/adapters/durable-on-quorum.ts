@@ -1,5 +1,5 @@
 import type { Checker, CoreView } from '@zkl/simulator/core';
-import { durableOnQuorum } from '../starters/durable-on-quorum.js';
+import { durableOnQuorum } from '../starters/durable-on-quorum.ts';
 
 /** The student's checker counts all servers, so it stops when a lesson changes the members. */
 export function createChecker(world: CoreView): Checker {

@@ -1,8 +1,8 @@
 import type { ServerId, Vote } from '@zkl/consensus';
-import type { CoreContext } from '../../../consensus/src/core/core-context.js';
-import * as student from '../starters/election.js';
-import { hasPlainQuorum, votersAmong } from './leader-follower-helpers.js';
-import { wrongUse } from './check-student-values.js';
+import type { CoreContext } from '../../../consensus/src/core/core-context.ts';
+import * as student from '../starters/election.ts';
+import { hasPlainQuorum, votersAmong } from './leader-follower-helpers.ts';
+import { wrongUse } from './check-student-values.ts';
 
 type Ballots = ReadonlyMap<ServerId, { readonly vote: Vote }>;
 

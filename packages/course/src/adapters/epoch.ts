@@ -1,9 +1,9 @@
 import type { Message } from '@zkl/consensus';
-import type { CoreContext } from '../../../consensus/src/core/core-context.js';
-import type { Learner } from '../../../consensus/src/core/learner.js';
-import { chooseEpoch, onEpoch } from '../starters/epoch.js';
-import { senderTo } from './leader-follower-helpers.js';
-import { wrongUse } from './check-student-values.js';
+import type { CoreContext } from '../../../consensus/src/core/core-context.ts';
+import type { Learner } from '../../../consensus/src/core/learner.ts';
+import { chooseEpoch, onEpoch } from '../starters/epoch.ts';
+import { senderTo } from './leader-follower-helpers.ts';
+import { wrongUse } from './check-student-values.ts';
 
 export function choose({ acceptedEpoch, currentEpoch, learners, epochSeen }: CoreContext): number {
   const promised = [...learners.values()].map((learner) => learner.acceptedEpoch);

@@ -1,9 +1,9 @@
 import { compareZxid, type Block, type Zxid } from '@zkl/consensus';
-import type { CoreContext } from '../../../consensus/src/core/core-context.js';
-import type { Learner } from '../../../consensus/src/core/learner.js';
-import { onBlocks, onCommit, type Follower } from '../starters/follower.js';
-import { senderTo } from './leader-follower-helpers.js';
-import { checkZxid } from './check-student-values.js';
+import type { CoreContext } from '../../../consensus/src/core/core-context.ts';
+import type { Learner } from '../../../consensus/src/core/learner.ts';
+import { onBlocks, onCommit, type Follower } from '../starters/follower.ts';
+import { senderTo } from './leader-follower-helpers.ts';
+import { checkZxid } from './check-student-values.ts';
 
 export function takeBlocks(ctx: CoreContext, learner: Learner, blocks: readonly Block[]): void {
   onBlocks(followerOf(ctx, learner), [...blocks]);

@@ -1,9 +1,9 @@
-import type { CoreContext } from '../../../consensus/src/core/core-context.js';
-import { isPingDue, mustStepDown, nextDeadline, type Clock } from '../starters/heartbeats.js';
-import { votersAmong } from './leader-follower-helpers.js';
-import { wrongUse } from './check-student-values.js';
+import type { CoreContext } from '../../../consensus/src/core/core-context.ts';
+import { isPingDue, mustStepDown, nextDeadline, type Clock } from '../starters/heartbeats.ts';
+import { votersAmong } from './leader-follower-helpers.ts';
+import { wrongUse } from './check-student-values.ts';
 
-export { hasPlainQuorum } from './leader-follower-helpers.js';
+export { hasPlainQuorum } from './leader-follower-helpers.ts';
 
 /** @param pingAt - When zkl's own rule would ping: one interval after the last ping. */
 export function pings(ctx: CoreContext, pingAt: number): boolean {

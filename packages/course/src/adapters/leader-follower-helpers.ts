@@ -1,6 +1,6 @@
 /** What several adapters need of a leader or a follower. */
 import type { Message, ServerId } from '@zkl/consensus';
-import type { CoreContext } from '../../../consensus/src/core/core-context.js';
+import type { CoreContext } from '../../../consensus/src/core/core-context.ts';
 
 /** Whether a quorum is what the course teaches: a majority of one set that includes this server. */
 export function hasPlainQuorum({ id, quorums }: CoreContext): boolean {

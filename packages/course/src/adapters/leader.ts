@@ -1,10 +1,10 @@
 import type { Zxid } from '@zkl/consensus';
-import type { CoreContext } from '../../../consensus/src/core/core-context.js';
-import { CommitRule } from '../starters/leader.js';
-import { votersAmong } from './leader-follower-helpers.js';
-import { checkZxid } from './check-student-values.js';
+import type { CoreContext } from '../../../consensus/src/core/core-context.ts';
+import { CommitRule } from '../starters/leader.ts';
+import { votersAmong } from './leader-follower-helpers.ts';
+import { checkZxid } from './check-student-values.ts';
 
-export { hasPlainQuorum } from './leader-follower-helpers.js';
+export { hasPlainQuorum } from './leader-follower-helpers.ts';
 
 export function advanceCommit(ctx: CoreContext): void {
   const quorums = { voters: [...ctx.quorums.voters] };

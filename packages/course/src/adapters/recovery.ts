@@ -1,7 +1,7 @@
-import { FRAME_TRAILER_BYTES } from '../../../log-store/src/base/format.js';
-import { countSectors, trailerAt, type FrameHeader } from '../../../log-store/src/log/frame.js';
-import { classify } from '../starters/recovery.js';
-import { wrongUse } from './check-student-values.js';
+import { FRAME_TRAILER_BYTES } from '../../../log-store/src/base/format.ts';
+import { countSectors, trailerAt, type FrameHeader } from '../../../log-store/src/log/frame.ts';
+import { classify } from '../starters/recovery.ts';
+import { wrongUse } from './check-student-values.ts';
 
 export function verdictOn(bytes: Uint8Array, offset: number, header: FrameHeader): { kind: string; reason: string } {
   const sectors: Uint8Array[] = [];

@@ -1,6 +1,6 @@
 import type { CommandReader } from '@zkl/wire';
-import { decide, type Client, type Decision } from '../starters/retry.js';
-import { wrongUse } from './check-student-values.js';
+import { decide, type Client, type Decision } from '../starters/retry.ts';
+import { wrongUse } from './check-student-values.ts';
 
 const NEW_CLIENT: Client = { confirmed: 0, newest: 0, resultOf: () => undefined };
 

@@ -1,9 +1,9 @@
 import { endOf, type Zxid } from '@zkl/consensus';
-import type { CoreContext } from '../../../consensus/src/core/core-context.js';
-import type { Learner } from '../../../consensus/src/core/learner.js';
-import { onHistoryComplete, planSync, type Plan } from '../starters/sync.js';
-import { senderTo } from './leader-follower-helpers.js';
-import { checkZxid, wrongUse } from './check-student-values.js';
+import type { CoreContext } from '../../../consensus/src/core/core-context.ts';
+import type { Learner } from '../../../consensus/src/core/learner.ts';
+import { onHistoryComplete, planSync, type Plan } from '../starters/sync.ts';
+import { senderTo } from './leader-follower-helpers.ts';
+import { checkZxid, wrongUse } from './check-student-values.ts';
 
 export function plan({ window }: CoreContext, theirs: Zxid): Plan {
   const recent = window.read(window.base, Infinity);

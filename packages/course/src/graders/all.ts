@@ -1,17 +1,17 @@
 /** The entry point of the bundle that `npm run course` builds with a student's code. */
-import type { Exercise } from '../exercises.js';
-import { gradeChecker } from './checker.js';
-import { gradeCommit } from './commit.js';
-import { gradeElection } from './election.js';
-import { gradeEpoch } from './epoch.js';
-import { gradeFollower } from './follower.js';
-import { gradeHeartbeats } from './heartbeats.js';
-import { gradeRecovery } from './recovery.js';
-import { gradeRetry } from './retry.js';
-import { gradeSync } from './sync.js';
-import type { Stage } from './scenes-and-random-runs.js';
+import type { Exercise } from '../exercises.ts';
+import { gradeChecker } from './checker.ts';
+import { gradeCommit } from './commit.ts';
+import { gradeElection } from './election.ts';
+import { gradeEpoch } from './epoch.ts';
+import { gradeFollower } from './follower.ts';
+import { gradeHeartbeats } from './heartbeats.ts';
+import { gradeRecovery } from './recovery.ts';
+import { gradeRetry } from './retry.ts';
+import { gradeSync } from './sync.ts';
+import type { Stage } from './scenes-and-random-runs.ts';
 
-export { gradeLink } from './grade-lab-link.js';
+export { gradeLink } from './grade-lab-link.ts';
 
 export const GRADERS: Readonly<Record<Exercise['file'], (seeds: number) => Stage[]>> = {
   'durable-on-quorum.ts': gradeChecker,

@@ -1,6 +1,6 @@
 import type { Block } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
-import { zxid } from './notation.js';
+import { zxid } from './notation.ts';
 
 /** The consecutive blocks after `start` that end at these zxids. */
 export function blocksAfter(start: string, ends: readonly string[]): Block[] {

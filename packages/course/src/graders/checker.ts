@@ -9,9 +9,9 @@ import {
   Violation,
   type CoreServer,
 } from '@zkl/simulator/core';
-import { breachOf, Run } from '../../../lab/src/run/run.js';
-import { durableOnQuorum } from '../../../simulator/src/core/checkers/durable-on-quorum.js';
-import { majorityOf, range, SIZES } from './notation.js';
+import { breachOf, Run } from '../../../lab/src/run/run.ts';
+import { durableOnQuorum } from '../../../simulator/src/core/checkers/durable-on-quorum.ts';
+import { majorityOf, range, SIZES } from './notation.ts';
 import {
   describeFailure,
   FIXED_MEMBERS,
@@ -20,7 +20,7 @@ import {
   type Objection,
   type Scene,
   type Stage,
-} from './scenes-and-random-runs.js';
+} from './scenes-and-random-runs.ts';
 
 const RULE = 'durable-on-quorum';
 const SILENT = 'reports nothing';

@@ -1,9 +1,9 @@
 /** Exercise 2: a leader must commit neither too early nor too late. */
-import { parseMoment } from '../../../lab/src/run/moment-link.js';
-import { Run } from '../../../lab/src/run/run.js';
-import { majorityOf, range, show, SIZES, zxid } from './notation.js';
-import { SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
+import { parseMoment } from '../../../lab/src/run/moment-link.ts';
+import { Run } from '../../../lab/src/run/run.ts';
+import { majorityOf, range, show, SIZES, zxid } from './notation.ts';
+import { SceneServer } from './scene-server.ts';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.ts';
 
 /** The leader of epoch 2 begins with a log up to `START`, and proposes the writes up to `END`. */
 const START = '1:20';

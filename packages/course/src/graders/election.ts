@@ -3,10 +3,10 @@
  * alone would pass a wrong solution.
  */
 import type { Vote } from '@zkl/consensus';
-import { DEFAULT_TICKS } from '../../../consensus/src/core/tick-timeouts.js';
-import { majorityOf, range, show, SIZES, zxid } from './notation.js';
-import { SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
+import { DEFAULT_TICKS } from '../../../consensus/src/core/tick-timeouts.ts';
+import { majorityOf, range, show, SIZES, zxid } from './notation.ts';
+import { SceneServer } from './scene-server.ts';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.ts';
 
 type Ballot = readonly [from: number, vote: Vote];
 

@@ -1,7 +1,7 @@
 /** Exercise 6: the epoch that a leader stores, and what a follower stores and replies. */
-import { zxid } from './notation.js';
-import { SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
+import { zxid } from './notation.ts';
+import { SceneServer } from './scene-server.ts';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.ts';
 
 const PROMISED = 5;
 const diskWith = (currentEpoch: number) => ({ acceptedEpoch: PROMISED, currentEpoch, lastZxid: zxid('2:7') });

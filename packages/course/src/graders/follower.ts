@@ -1,9 +1,9 @@
 /** Exercise 4: what a follower stores, acknowledges and commits. */
 import { compareZxid, endOf, prevOf, ZXID_ZERO, type Block } from '@zkl/consensus';
-import { blocksAfter } from './build-log-blocks.js';
-import { show, zxid } from './notation.js';
-import { LEADER, SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
+import { blocksAfter } from './build-log-blocks.ts';
+import { show, zxid } from './notation.ts';
+import { LEADER, SceneServer } from './scene-server.ts';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.ts';
 
 /** The leader's log. The follower begins with its first block. */
 const LOG = blocksAfter('0:0', ['1:1', '1:2', '1:3', '1:10', '3:1', '3:2', '3:5']);

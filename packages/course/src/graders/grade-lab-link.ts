@@ -1,10 +1,10 @@
 /** The first half of an exercise: the student's link must lead to a run that reaches the goal. */
-import { leadersOf, reachesQuorum } from '../../../lab/src/run/recorded-frame.js';
-import { BadLink, parseMoment, type Moment } from '../../../lab/src/run/moment-link.js';
-import { Run } from '../../../lab/src/run/run.js';
-import { isStalled, STALL_UNITS } from '../../../lab/src/run/detect-stall.js';
-import type { BreakIt } from '../exercises.js';
-import type { Objection } from './scenes-and-random-runs.js';
+import { leadersOf, reachesQuorum } from '../../../lab/src/run/recorded-frame.ts';
+import { BadLink, parseMoment, type Moment } from '../../../lab/src/run/moment-link.ts';
+import { Run } from '../../../lab/src/run/run.ts';
+import { isStalled, STALL_UNITS } from '../../../lab/src/run/detect-stall.ts';
+import type { BreakIt } from '../exercises.ts';
+import type { Objection } from './scenes-and-random-runs.ts';
 
 /** Extra simulated time, because a link may be copied shortly before the goal is reached. */
 const GRACE_UNITS = 3_000;

@@ -1,8 +1,8 @@
 /** Exercise 5. Random runs require progress only after all repairs, so they miss most mistakes. */
 import { ZXID_ZERO } from '@zkl/consensus';
-import { majorityOf, range, SIZES } from './notation.js';
-import { LEADER, SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
+import { majorityOf, range, SIZES } from './notation.ts';
+import { LEADER, SceneServer } from './scene-server.ts';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.ts';
 
 interface Timing {
   readonly heartbeat: number;

@@ -5,13 +5,13 @@ import {
   FRAME_TRAILER_BYTES,
   SECTOR_BYTES,
   SEGMENT_HEADER_BYTES,
-} from '../../../log-store/src/base/format.js';
-import { encodeFrame, frameBytes, nextFrameAt } from '../../../log-store/src/log/frame.js';
-import { recordOf } from '../../../log-store/src/log/record.js';
-import { scanSegment } from '../../../log-store/src/log/segment-scan.js';
-import { Random } from '../../../testing/src/virtual-time/random.js';
-import { range } from './notation.js';
-import { scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
+} from '../../../log-store/src/base/format.ts';
+import { encodeFrame, frameBytes, nextFrameAt } from '../../../log-store/src/log/frame.ts';
+import { recordOf } from '../../../log-store/src/log/record.ts';
+import { scanSegment } from '../../../log-store/src/log/segment-scan.ts';
+import { Random } from '../../../testing/src/virtual-time/random.ts';
+import { range } from './notation.ts';
+import { scenes, type Scene, type Stage } from './scenes-and-random-runs.ts';
 
 const SEGMENT = { sequence: 1, saltLow: 1, saltHigh: 2 };
 const FILE_BYTES = 8_192;

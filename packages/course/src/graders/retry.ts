@@ -1,9 +1,9 @@
 /** Exercise 9: logs with second copies of requests, applied by the real state machine. */
 import type { Command } from '@zkl/wire';
-import { bytesOf, Feeder } from '../../../state-machine/src/testing/block-feeder.js';
-import { Random } from '../../../testing/src/virtual-time/random.js';
-import { range } from './notation.js';
-import { scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
+import { bytesOf, Feeder } from '../../../state-machine/src/testing/block-feeder.ts';
+import { Random } from '../../../testing/src/virtual-time/random.ts';
+import { range } from './notation.ts';
+import { scenes, type Scene, type Stage } from './scenes-and-random-runs.ts';
 
 interface Entry {
   readonly id: number;

@@ -9,9 +9,9 @@ import {
   type Vote,
   type Zxid,
 } from '@zkl/consensus';
-import type { Input } from '../../../consensus/src/core/core-io.js';
-import { DEFAULT_TICKS, type Ticks } from '../../../consensus/src/core/tick-timeouts.js';
-import { range } from './notation.js';
+import type { Input } from '../../../consensus/src/core/core-io.ts';
+import { DEFAULT_TICKS, type Ticks } from '../../../consensus/src/core/tick-timeouts.ts';
+import { range } from './notation.ts';
 
 interface Disk {
   readonly acceptedEpoch: number;

@@ -1,6 +1,6 @@
 /** The two kinds of trials: fixed scenes, which explain a failure, and random runs. */
 import { runSeed, stormFragment, switchPlantedBugs, Violation } from '@zkl/simulator/core';
-import { range } from './notation.js';
+import { range } from './notation.ts';
 
 /** Why a solution failed. */
 export interface Objection {

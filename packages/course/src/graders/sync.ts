@@ -1,9 +1,9 @@
 /** Exercise 7: what a leader orders a returning follower to keep, and when that one reports. */
 import { ZXID_ZERO } from '@zkl/consensus';
-import { blocksAfter } from './build-log-blocks.js';
-import { show, zxid } from './notation.js';
-import { LEADER, SceneServer } from './scene-server.js';
-import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.js';
+import { blocksAfter } from './build-log-blocks.ts';
+import { show, zxid } from './notation.ts';
+import { LEADER, SceneServer } from './scene-server.ts';
+import { randomRuns, scenes, type Scene, type Stage } from './scenes-and-random-runs.ts';
 
 const SHORT = ['1:3', '1:4', '1:5', '3:1', '3:2'];
 const LONG = ['2:9', '4:2', '4:9', '4:12', '7:5'];

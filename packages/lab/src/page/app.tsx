@@ -1,16 +1,16 @@
 import { useMemo } from 'preact/hooks';
-import { isStalled } from '../run/detect-stall.js';
-import { FAULTS } from '../texts/suggested-actions.js';
-import { LowerSections } from './bugs-and-lessons-sections.js';
-import { HeadlineBar, lessonHead, playHead } from './headline-bar.js';
-import type { Lab } from './lab-state.js';
-import { ServerLogs } from './server-logs.js';
-import { Messages } from './in-flight-messages.js';
-import { ServerRing } from './server-ring.js';
-import { StoryPage } from './scenario-slides-page.js';
-import { EventList } from './event-list.js';
-import { TimeBar } from './time-bar.js';
-import { useLab, type PlayProps } from './use-lab.js';
+import { isStalled } from '../run/detect-stall.ts';
+import { FAULTS } from '../texts/suggested-actions.ts';
+import { LowerSections } from './bugs-and-lessons-sections.tsx';
+import { HeadlineBar, lessonHead, playHead } from './headline-bar.tsx';
+import type { Lab } from './lab-state.ts';
+import { ServerLogs } from './server-logs.tsx';
+import { Messages } from './in-flight-messages.tsx';
+import { ServerRing } from './server-ring.tsx';
+import { StoryPage } from './scenario-slides-page.tsx';
+import { EventList } from './event-list.tsx';
+import { TimeBar } from './time-bar.tsx';
+import { useLab, type PlayProps } from './use-lab.ts';
 
 const TABS = [
   { kind: 'play', name: 'Play', link: '#' },

@@ -1,9 +1,9 @@
 /** The content below the first screen: the bugs, the lessons, and an explanation of the page. */
 import { ALL_CHECKERS } from '@zkl/simulator/core';
-import { FIRST_SCENE } from '../run/player.js';
-import { LESSONS } from '../texts/lessons.js';
-import { demonstrationOf, MISTAKES } from '../texts/bug-descriptions.js';
-import type { PlayProps } from './use-lab.js';
+import { FIRST_SCENE } from '../run/player.ts';
+import { LESSONS } from '../texts/lessons.ts';
+import { demonstrationOf, MISTAKES } from '../texts/bug-descriptions.ts';
+import type { PlayProps } from './use-lab.ts';
 
 export function LowerSections({ lab, player }: PlayProps) {
   const switchTo = (bugs: string): void => {

@@ -1,5 +1,5 @@
-import { countUntil } from '../run/recorded-frame.js';
-import type { PlayProps } from './use-lab.js';
+import { countUntil } from '../run/recorded-frame.ts';
+import type { PlayProps } from './use-lab.ts';
 
 const LINES = 6;
 

@@ -1,15 +1,15 @@
 /** The headline, and the buttons for suggested actions. */
 import { stormFragment } from '@zkl/simulator/core';
-import { RANDOM_SEEDS } from '../run/random-runs.js';
-import { formatMoment } from '../run/moment-link.js';
-import type { Player } from '../run/player.js';
-import { isStalled } from '../run/detect-stall.js';
-import { headlineOf, stallHeadlineOf, type Headline } from '../texts/headline.js';
-import { LESSONS } from '../texts/lessons.js';
-import { demonstrationOf, MISTAKES } from '../texts/bug-descriptions.js';
-import { suggestMoves } from '../texts/suggested-actions.js';
-import type { Lab } from './lab-state.js';
-import type { LessonRoute } from './route.js';
+import { RANDOM_SEEDS } from '../run/random-runs.ts';
+import { formatMoment } from '../run/moment-link.ts';
+import type { Player } from '../run/player.ts';
+import { isStalled } from '../run/detect-stall.ts';
+import { headlineOf, stallHeadlineOf, type Headline } from '../texts/headline.ts';
+import { LESSONS } from '../texts/lessons.ts';
+import { demonstrationOf, MISTAKES } from '../texts/bug-descriptions.ts';
+import { suggestMoves } from '../texts/suggested-actions.ts';
+import type { Lab } from './lab-state.ts';
+import type { LessonRoute } from './route.ts';
 
 type Offer = readonly [label: string, press: () => void];
 

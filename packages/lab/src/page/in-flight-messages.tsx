@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { Lab } from './lab-state.js';
-import { Painter } from './message-painter.js';
+import type { Lab } from './lab-state.ts';
+import { Painter } from './message-painter.ts';
 
 /** The messages in flight. They move in every frame, so they are drawn on a canvas. */
 export function Messages({ lab }: { readonly lab: Lab }) {

@@ -1,5 +1,5 @@
-import { FAULTS, pressOf } from '../texts/suggested-actions.js';
-import type { Lab } from './lab-state.js';
+import { FAULTS, pressOf } from '../texts/suggested-actions.ts';
+import type { Lab } from './lab-state.ts';
 
 /** Handles the page's keyboard shortcuts, except for keys that the focused control uses. */
 export function listenToKeys(lab: Lab): void {

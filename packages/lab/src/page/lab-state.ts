@@ -1,9 +1,9 @@
-import type { RandomRunsProgress } from '../run/random-runs.js';
-import { BadLink, formatMoment, parseMoment, rewind, type Command } from '../run/moment-link.js';
-import { FIRST_SCENE, type Player } from '../run/player.js';
-import { LESSONS } from '../texts/lessons.js';
-import { FAULTS, type Fault } from '../texts/suggested-actions.js';
-import { linkOf, routeOf, type Route } from './route.js';
+import type { RandomRunsProgress } from '../run/random-runs.ts';
+import { BadLink, formatMoment, parseMoment, rewind, type Command } from '../run/moment-link.ts';
+import { FIRST_SCENE, type Player } from '../run/player.ts';
+import { LESSONS } from '../texts/lessons.ts';
+import { FAULTS, type Fault } from '../texts/suggested-actions.ts';
+import { linkOf, routeOf, type Route } from './route.ts';
 
 /** Limits the time step, so that a tab that was hidden resumes where it was. */
 const TICK_SECONDS_MAX = 0.25;

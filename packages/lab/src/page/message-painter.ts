@@ -1,5 +1,5 @@
-import type { Flight } from '../run/recorded-frame.js';
-import { colourOf, placeOf, type Point } from './ring-geometry.js';
+import type { Flight } from '../run/recorded-frame.ts';
+import { colourOf, placeOf, type Point } from './ring-geometry.ts';
 
 /** All lengths are in percent of the ring's width. A message leaves a server at its edge. */
 const SERVER_RADIUS = 8;

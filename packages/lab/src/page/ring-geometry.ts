@@ -1,5 +1,5 @@
 /** Positions in the ring of servers, in percent of its width, and the colours of epochs. */
-import { CLIENTS } from '../run/recorded-frame.js';
+import { CLIENTS } from '../run/recorded-frame.ts';
 
 export interface Point {
   readonly x: number;

@@ -1,10 +1,10 @@
 /** Maps a URL fragment to what the page shows. */
 import { PLANTED_BUGS } from '@zkl/simulator/core';
-import { allowOnly, BadLink, fieldsOf, parseMoment, TIME_MAX, wholeNumber, type Setup } from '../run/moment-link.js';
-import { FIRST_SCENE, Player } from '../run/player.js';
-import { switchesOf } from '../run/simulator-settings.js';
-import { slidesOf, type Slide } from '../run/scenario-slides.js';
-import { LESSONS } from '../texts/lessons.js';
+import { allowOnly, BadLink, fieldsOf, parseMoment, TIME_MAX, wholeNumber, type Setup } from '../run/moment-link.ts';
+import { FIRST_SCENE, Player } from '../run/player.ts';
+import { switchesOf } from '../run/simulator-settings.ts';
+import { slidesOf, type Slide } from '../run/scenario-slides.ts';
+import { LESSONS } from '../texts/lessons.ts';
 
 export interface LessonRoute {
   readonly kind: 'lesson';

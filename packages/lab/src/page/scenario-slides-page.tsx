@@ -1,8 +1,8 @@
-import { capitalise } from '../run/phrases.js';
-import type { Lab } from './lab-state.js';
-import { ServerLogs } from './server-logs.js';
-import { ServerRing } from './server-ring.js';
-import type { StoryRoute } from './route.js';
+import { capitalise } from '../run/phrases.ts';
+import type { Lab } from './lab-state.ts';
+import { ServerLogs } from './server-logs.tsx';
+import { ServerRing } from './server-ring.tsx';
+import type { StoryRoute } from './route.ts';
 
 /** Shows a scenario test as slides, each with a command, its output, and the cluster after it. */
 export function StoryPage({ lab, route: { name, slides, number } }: { readonly lab: Lab; readonly route: StoryRoute }) {

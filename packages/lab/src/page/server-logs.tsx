@@ -1,10 +1,10 @@
 /** Shows each server's log as a row, below the row of the committed writes. */
 import { formatZxid } from '@zkl/consensus';
 import { useMemo } from 'preact/hooks';
-import type { Frame } from '../run/recorded-frame.js';
-import { cellsOf, type ServerView } from '../run/server-view.js';
-import { CELL_WORDS, describeLog, nameWrites } from '../run/phrases.js';
-import { tint } from './ring-geometry.js';
+import type { Frame } from '../run/recorded-frame.ts';
+import { cellsOf, type ServerView } from '../run/server-view.ts';
+import { CELL_WORDS, describeLog, nameWrites } from '../run/phrases.ts';
+import { tint } from './ring-geometry.ts';
 
 /** The number of log positions that are shown. The stylesheet has the same number. */
 const COLUMNS = 12;

@@ -1,12 +1,12 @@
 /** The ring of servers and their connections, as DOM elements that screen readers can use. */
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { isCut, isCutOff, linesOf, type Frame } from '../run/recorded-frame.js';
-import type { ServerView } from '../run/server-view.js';
-import { pressOf } from '../texts/suggested-actions.js';
-import { describeRole } from '../run/phrases.js';
-import { placeOf, tint } from './ring-geometry.js';
-import type { Lab } from './lab-state.js';
+import { isCut, isCutOff, linesOf, type Frame } from '../run/recorded-frame.ts';
+import type { ServerView } from '../run/server-view.ts';
+import { pressOf } from '../texts/suggested-actions.ts';
+import { describeRole } from '../run/phrases.ts';
+import { placeOf, tint } from './ring-geometry.ts';
+import type { Lab } from './lab-state.ts';
 
 interface RingProps {
   readonly frame: Frame;

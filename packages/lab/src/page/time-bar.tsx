@@ -1,6 +1,6 @@
 import { UNITS_PER_MS } from '@zkl/simulator/core';
-import { tint } from './ring-geometry.js';
-import { useLab, type PlayProps } from './use-lab.js';
+import { tint } from './ring-geometry.ts';
+import { useLab, type PlayProps } from './use-lab.ts';
 
 const SPEEDS = { 'Speed ⅓×': 1 / 3, 'Speed 1×': 1, 'Speed 4×': 4 };
 const ICONS = {

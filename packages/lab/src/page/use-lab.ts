@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { Player } from '../run/player.js';
-import type { Lab } from './lab-state.js';
+import type { Player } from '../run/player.ts';
+import type { Lab } from './lab-state.ts';
 
 export interface PlayProps {
   readonly lab: Lab;

@@ -1,5 +1,5 @@
-import { cellsOf, type ServerView } from './server-view.js';
-import { writesAfter, type Write } from './linked-log-blocks.js';
+import { cellsOf, type ServerView } from './server-view.ts';
+import { writesAfter, type Write } from './linked-log-blocks.ts';
 
 /** Tracks the writes that were acknowledged to clients, and those that were lost afterwards. */
 export class AcknowledgedWrites {

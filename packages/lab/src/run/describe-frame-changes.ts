@@ -1,8 +1,8 @@
 /** Describes the changes between two frames, for the event log. */
-import { isCut, isCutOff, linesOf, type Frame } from './recorded-frame.js';
-import type { ServerView } from './server-view.js';
-import { commonLength, writesAfter } from './linked-log-blocks.js';
-import { describeVote, nameWrites } from './phrases.js';
+import { isCut, isCutOff, linesOf, type Frame } from './recorded-frame.ts';
+import type { ServerView } from './server-view.ts';
+import { commonLength, writesAfter } from './linked-log-blocks.ts';
+import { describeVote, nameWrites } from './phrases.ts';
 
 export interface EventLine {
   readonly at: number;

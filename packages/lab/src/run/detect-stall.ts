@@ -1,5 +1,5 @@
-import { reachesQuorum } from './recorded-frame.js';
-import type { Run } from './run.js';
+import { reachesQuorum } from './recorded-frame.ts';
+import type { Run } from './run.ts';
 
 /** Correct servers replace a frozen leader within this time. */
 export const STALL_UNITS = 3_000;

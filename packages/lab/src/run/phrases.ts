@@ -1,7 +1,7 @@
 /** Phrases that several texts of the lab share. */
 import type { ServerId } from '@zkl/consensus';
-import { cellsOf, NOBODY, type ServerView } from './server-view.js';
-import type { Write } from './linked-log-blocks.js';
+import { cellsOf, NOBODY, type ServerView } from './server-view.ts';
+import type { Write } from './linked-log-blocks.ts';
 
 export const CELL_WORDS = { kept: 'committed', disk: 'on disk', received: 'received' } as const;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseMoment } from './moment-link.js';
-import { Player } from './player.js';
+import { parseMoment } from './moment-link.ts';
+import { Player } from './player.ts';
 
 const open = (link: string): Player => new Player(parseMoment(link));
 

@@ -1,6 +1,6 @@
-import { countUntil, leadersOf, reachesQuorum, type Frame } from './recorded-frame.js';
-import { ACTIONS_MAX, formatMoment, TIME_MAX, type Command, type Moment } from './moment-link.js';
-import { Run } from './run.js';
+import { countUntil, leadersOf, reachesQuorum, type Frame } from './recorded-frame.ts';
+import { ACTIONS_MAX, formatMoment, TIME_MAX, type Command, type Moment } from './moment-link.ts';
+import { Run } from './run.ts';
 
 /** The opening scene: server 5 leads, five writes are committed, and the sixth is being sent. */
 export const FIRST_SCENE = '#seed=4&at=2130';

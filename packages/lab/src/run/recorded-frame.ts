@@ -1,8 +1,8 @@
 /** The recording of a run. It is immutable, so going back in time is only a lookup. */
 import { compareZxid, Quorums, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import { isServingLeader } from '@zkl/simulator/core';
-import type { ServerView } from './server-view.js';
-import type { Write } from './linked-log-blocks.js';
+import type { ServerView } from './server-view.ts';
+import type { Write } from './linked-log-blocks.ts';
 
 /** The state of the cluster from `at` until the next frame. */
 export interface Frame {

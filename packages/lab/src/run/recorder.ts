@@ -1,10 +1,10 @@
 import { endOf, type Block, type CommittedLost, type Message, type ServerId } from '@zkl/consensus';
 import { isServingLeader, type Checker, type CoreServer, type NetworkObserver, type Link } from '@zkl/simulator/core';
-import { describeChanges, type EventLine } from './describe-frame-changes.js';
-import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, linkKey, type Flight, type Frame } from './recorded-frame.js';
-import { AcknowledgedWrites } from './acknowledged-writes.js';
-import { NOBODY, stateOf, viewOf, type ServerView } from './server-view.js';
-import { letterOf, Writes, writesAfter } from './linked-log-blocks.js';
+import { describeChanges, type EventLine } from './describe-frame-changes.ts';
+import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, linkKey, type Flight, type Frame } from './recorded-frame.ts';
+import { AcknowledgedWrites } from './acknowledged-writes.ts';
+import { NOBODY, stateOf, viewOf, type ServerView } from './server-view.ts';
+import { letterOf, Writes, writesAfter } from './linked-log-blocks.ts';
 
 /** How long a message takes between the clients and a server. */
 export const CLIENT_UNITS = 55;

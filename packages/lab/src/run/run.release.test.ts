@@ -1,12 +1,12 @@
 import { PLANTED_BUGS, runSeed, stormFragment } from '@zkl/simulator/core';
 import { describe, expect, it } from 'vitest';
-import { headlineOf } from '../texts/headline.js';
-import { FAULTS, pressOf, suggestMoves } from '../texts/suggested-actions.js';
-import { quorumOf } from './recorded-frame.js';
-import { ACTIONS_MAX, BadLink, formatMoment, parseMoment, TIME_MAX } from './moment-link.js';
-import { FIRST_SCENE, Player } from './player.js';
-import { switchesOf } from './simulator-settings.js';
-import { letterOf } from './linked-log-blocks.js';
+import { headlineOf } from '../texts/headline.ts';
+import { FAULTS, pressOf, suggestMoves } from '../texts/suggested-actions.ts';
+import { quorumOf } from './recorded-frame.ts';
+import { ACTIONS_MAX, BadLink, formatMoment, parseMoment, TIME_MAX } from './moment-link.ts';
+import { FIRST_SCENE, Player } from './player.ts';
+import { switchesOf } from './simulator-settings.ts';
+import { letterOf } from './linked-log-blocks.ts';
 
 const open = (link: string): Player => new Player(parseMoment(link));
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);

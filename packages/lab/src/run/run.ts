@@ -20,9 +20,9 @@ import {
   type Command,
   type ServerVerb,
   type Setup,
-} from './moment-link.js';
-import { Recorder, CLIENT_UNITS } from './recorder.js';
-import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './simulator-settings.js';
+} from './moment-link.ts';
+import { Recorder, CLIENT_UNITS } from './recorder.ts';
+import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './simulator-settings.ts';
 
 /** The violation or error that has stopped a run early. */
 export interface Breach {

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { formatZxid, ZXID_ZERO } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { slidesOf } from './scenario-slides.js';
+import { slidesOf } from './scenario-slides.ts';
 
 const folder = new URL('../../../consensus/testdata/', import.meta.url);
 

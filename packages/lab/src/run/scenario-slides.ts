@@ -1,8 +1,8 @@
 /** Plays a scenario test of packages/consensus/testdata, and makes a slide of each command. */
 import { Story } from '@zkl/consensus/testing';
-import { EMPTY_FRAME, linkKey, type Frame } from './recorded-frame.js';
-import { viewOf } from './server-view.js';
-import { Writes } from './linked-log-blocks.js';
+import { EMPTY_FRAME, linkKey, type Frame } from './recorded-frame.ts';
+import { viewOf } from './server-view.ts';
+import { Writes } from './linked-log-blocks.ts';
 
 export interface Slide {
   /** The last comment before the command. */

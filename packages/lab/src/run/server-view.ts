@@ -8,7 +8,7 @@ import {
   type ServerId,
   type Zxid,
 } from '@zkl/consensus';
-import { commonLength, writesAfter, type Write, type Writes } from './linked-log-blocks.js';
+import { commonLength, writesAfter, type Write, type Writes } from './linked-log-blocks.ts';
 
 /** The candidate in the vote of a server that neither stands nor supports another. */
 export const NOBODY = 0;

@@ -1,6 +1,6 @@
 /** The simulator's settings for a run in the lab. */
 import { drawSettings, MILD_NETWORK, NO_FAULTS, type Settings } from '@zkl/simulator/core';
-import type { Setup } from './moment-link.js';
+import type { Setup } from './moment-link.ts';
 
 const NEVER = 1e12;
 

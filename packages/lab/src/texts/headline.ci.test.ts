@@ -1,11 +1,11 @@
 import { ALL_CHECKERS, stormFragment } from '@zkl/simulator/core';
 import { describe, expect, it } from 'vitest';
-import { parseMoment, TIME_MAX } from '../run/moment-link.js';
-import { Player } from '../run/player.js';
-import { runRandomSeeds } from '../run/random-runs.js';
-import { BREACHES } from './breach-descriptions.js';
-import { headlineOf } from './headline.js';
-import { demonstrationOf, MISTAKES } from './bug-descriptions.js';
+import { parseMoment, TIME_MAX } from '../run/moment-link.ts';
+import { Player } from '../run/player.ts';
+import { runRandomSeeds } from '../run/random-runs.ts';
+import { BREACHES } from './breach-descriptions.ts';
+import { headlineOf } from './headline.ts';
+import { demonstrationOf, MISTAKES } from './bug-descriptions.ts';
 
 describe.each(MISTAKES)('the bug $bugs names an invariant', (mistake) => {
   function expectInvariant(link: string): void {

@@ -1,13 +1,13 @@
 /** The headline above the cluster: its current state, and an explanation. */
-import { leadersOf, quorumOf, reachesQuorum, votersOf, type Frame } from '../run/recorded-frame.js';
-import type { Player } from '../run/player.js';
-import type { Breach } from '../run/run.js';
-import type { ServerView } from '../run/server-view.js';
-import { isStalled } from '../run/detect-stall.js';
-import { commonLength, type Writes } from '../run/linked-log-blocks.js';
-import { BREACHES } from './breach-descriptions.js';
-import { MISTAKES } from './bug-descriptions.js';
-import { capitalise, nameWrites } from '../run/phrases.js';
+import { leadersOf, quorumOf, reachesQuorum, votersOf, type Frame } from '../run/recorded-frame.ts';
+import type { Player } from '../run/player.ts';
+import type { Breach } from '../run/run.ts';
+import type { ServerView } from '../run/server-view.ts';
+import { isStalled } from '../run/detect-stall.ts';
+import { commonLength, type Writes } from '../run/linked-log-blocks.ts';
+import { BREACHES } from './breach-descriptions.ts';
+import { MISTAKES } from './bug-descriptions.ts';
+import { capitalise, nameWrites } from '../run/phrases.ts';
 
 export interface Headline {
   readonly title: string;

@@ -1,12 +1,12 @@
 /** Checks that the lessons and the bug demonstrations show what their texts claim. */
 import { expect, it } from 'vitest';
-import { parseMoment } from '../run/moment-link.js';
-import { Player } from '../run/player.js';
-import { headlineOf } from './headline.js';
-import { LESSONS } from './lessons.js';
-import { demonstrationOf, MISTAKES } from './bug-descriptions.js';
-import { describeRole } from '../run/phrases.js';
-import { cellsOf } from '../run/server-view.js';
+import { parseMoment } from '../run/moment-link.ts';
+import { Player } from '../run/player.ts';
+import { headlineOf } from './headline.ts';
+import { LESSONS } from './lessons.ts';
+import { demonstrationOf, MISTAKES } from './bug-descriptions.ts';
+import { describeRole } from '../run/phrases.ts';
+import { cellsOf } from '../run/server-view.ts';
 
 /** The headline, `committed ABC`, and lines like `5 leader ABCd`. Lower case is uncommitted. */
 function picture(player: Player): string[] {

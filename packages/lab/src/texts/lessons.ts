@@ -1,4 +1,4 @@
-import { powerCut } from './bug-descriptions.js';
+import { powerCut } from './bug-descriptions.ts';
 
 /** A question about a moment of a run: the reader guesses, watches, and reads the explanation. */
 export interface Lesson {

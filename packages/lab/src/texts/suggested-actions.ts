@@ -1,8 +1,8 @@
 /** What pressing a server does, and which actions to suggest next. */
-import { isCut, isCutOff, leadersOf, linesOf, reachesQuorum, type Frame } from '../run/recorded-frame.js';
-import type { Command } from '../run/moment-link.js';
-import type { Player } from '../run/player.js';
-import type { ServerView } from '../run/server-view.js';
+import { isCut, isCutOff, leadersOf, linesOf, reachesQuorum, type Frame } from '../run/recorded-frame.ts';
+import type { Command } from '../run/moment-link.ts';
+import type { Player } from '../run/player.ts';
+import type { ServerView } from '../run/server-view.ts';
 
 export const FAULTS = [
   { verb: 'kill', name: 'Kill', key: 'k', means: 'The process stops. Its disk is kept.' },

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diskError } from './errors.js';
+import { diskError } from './errors.ts';
 
 test.for([
   ['EIO', 'check the disk and its mount'],

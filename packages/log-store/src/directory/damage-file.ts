@@ -1,6 +1,6 @@
-import { writeAtomically, readTextFile, type Disk, type DiskFile } from '../disk/disk.js';
-import { isOutOfDescriptors } from '../base/errors.js';
-import { DAMAGE_FILE, DAMAGED_DIRECTORY } from '../base/format.js';
+import { writeAtomically, readTextFile, type Disk, type DiskFile } from '../disk/disk.ts';
+import { isOutOfDescriptors } from '../base/errors.ts';
+import { DAMAGE_FILE, DAMAGED_DIRECTORY } from '../base/format.ts';
 
 /**
  * Damage is recorded in the file `damage`, which describes what was found, and the affected files

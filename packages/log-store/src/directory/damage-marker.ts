@@ -1,7 +1,7 @@
-import { clearDamage, readDamage, writeDamage } from './damage-file.js';
-import type { Disk } from '../disk/disk.js';
-import type { Mutex } from '../base/mutex.js';
-import { noteSettingAside, onOneLine } from './set-aside.js';
+import { clearDamage, readDamage, writeDamage } from './damage-file.ts';
+import type { Disk } from '../disk/disk.ts';
+import type { Mutex } from '../base/mutex.ts';
+import { noteSettingAside, onOneLine } from './set-aside.ts';
 
 /** Writes and clears the damage marker of an open store. */
 export class DamageMarker {

@@ -1,7 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { systemCodeOf } from '../base/errors.js';
-import { HARD_STATE_FILE } from '../base/format.js';
+import { systemCodeOf } from '../base/errors.ts';
+import { HARD_STATE_FILE } from '../base/format.ts';
 
 /** Any other error says nothing about whether the files exist. */
 const GONE: ReadonlySet<unknown> = new Set(['ENOENT', 'ENOTDIR', 'ESTALE']);

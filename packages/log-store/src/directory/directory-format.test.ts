@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { fillDirectory, storeOn } from '../testing/test-store.js';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { fillDirectory, storeOn } from '../testing/test-store.ts';
 
 describe('the format version of a store without a meta file', () => {
   it('survives a restart, together with the metadata entries', async () => {

@@ -1,9 +1,9 @@
 import { integerFault } from '@zkl/consensus/internal';
-import { refuse } from '../base/errors.js';
-import type { Disk } from '../disk/disk.js';
-import { FORMAT_MAX, FORMAT_VERSION } from '../base/format.js';
-import { readFormat, writeFormat } from './identity.js';
-import type { Notes } from './metadata-entries-file.js';
+import { refuse } from '../base/errors.ts';
+import type { Disk } from '../disk/disk.ts';
+import { FORMAT_MAX, FORMAT_VERSION } from '../base/format.ts';
+import { readFormat, writeFormat } from './identity.ts';
+import type { Notes } from './metadata-entries-file.ts';
 
 /**
  * The format version of a data directory. The server raises it before it stores anything that

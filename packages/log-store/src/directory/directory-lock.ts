@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { readFile, readlink, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
-import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from '../base/errors.js';
-import { acquireLockSocket, type LockSocket } from './lock-socket.js';
-import { LOCK_FILE } from '../base/format.js';
+import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from '../base/errors.ts';
+import { acquireLockSocket, type LockSocket } from './lock-socket.ts';
+import { LOCK_FILE } from '../base/format.ts';
 
 /** The lock on a data directory, held for as long as the directory is open. */
 export interface FolderLock {

@@ -9,15 +9,15 @@ import {
   type LoggedMemberList,
   type Zxid,
 } from '@zkl/consensus';
-import { readDamage } from './damage-file.js';
-import type { Disk } from '../disk/disk.js';
-import { LogStoreError, systemCodeOf } from '../base/errors.js';
-import { META_FILE, sequenceOf, snapshotZxidOf, TEMPORARY_SUFFIX } from '../base/format.js';
-import { type HardStateSlots, readHardState } from './hard-state-file.js';
-import type { LogIndex } from '../log/log-index.js';
-import { endsBefore, type LogScan, type ScanListener, scanLog } from '../log/log-scan.js';
-import { comparePosition } from '../log/segment-file.js';
-import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from '../snapshot/snapshot-file.js';
+import { readDamage } from './damage-file.ts';
+import type { Disk } from '../disk/disk.ts';
+import { LogStoreError, systemCodeOf } from '../base/errors.ts';
+import { META_FILE, sequenceOf, snapshotZxidOf, TEMPORARY_SUFFIX } from '../base/format.ts';
+import { type HardStateSlots, readHardState } from './hard-state-file.ts';
+import type { LogIndex } from '../log/log-index.ts';
+import { endsBefore, type LogScan, type ScanListener, scanLog } from '../log/log-scan.ts';
+import { comparePosition } from '../log/segment-file.ts';
+import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from '../snapshot/snapshot-file.ts';
 
 /** A snapshot file that is corrupt or incomplete. */
 export interface BadSnapshot {

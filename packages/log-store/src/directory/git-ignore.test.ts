@@ -3,10 +3,10 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { openDataFolder, readServerId } from '../data-directory.js';
-import { RestoreTarget } from '../restore-target.js';
-import { failOnce } from '../testing/stub-node-builtins.js';
-import { HARD_STATE_ZERO } from './hard-state-file.js';
+import { openDataFolder, readServerId } from '../data-directory.ts';
+import { RestoreTarget } from '../restore-target.ts';
+import { failOnce } from '../testing/stub-node-builtins.ts';
+import { HARD_STATE_ZERO } from './hard-state-file.ts';
 
 const self = { clusterId: 'orders', serverId: 1, segmentBytes: 8192 };
 let root: string;

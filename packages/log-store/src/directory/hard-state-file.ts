@@ -1,6 +1,6 @@
 import type { HardState } from '@zkl/consensus';
-import { checksum, getUint53, setUint53, viewOf } from '../base/bytes.js';
-import { type Disk, type DiskFile, readWholeFile, writeAtomically } from '../disk/disk.js';
+import { checksum, getUint53, setUint53, viewOf } from '../base/bytes.ts';
+import { type Disk, type DiskFile, readWholeFile, writeAtomically } from '../disk/disk.ts';
 import {
   END_MARK,
   HARD_STATE_FILE,
@@ -8,8 +8,8 @@ import {
   HARD_STATE_MAGIC,
   HARD_STATE_SLOT_AT,
   HARD_STATE_SLOT_BYTES,
-} from '../base/format.js';
-import type { LogPosition } from '../log/segment-file.js';
+} from '../base/format.ts';
+import type { LogPosition } from '../log/segment-file.ts';
 
 /**
  * The file with the hard state (the promised and adopted epochs): one record, stored in two slots.

@@ -1,9 +1,9 @@
 import type { ServerId } from '@zkl/consensus';
 import { integerFault } from '@zkl/consensus/internal';
-import { checksum } from '../base/bytes.js';
-import { writeAtomically, readTextFile, type Disk } from '../disk/disk.js';
-import { LogStoreError, refuse } from '../base/errors.js';
-import { FORMAT_MAX, FORMAT_VERSION, META_FILE } from '../base/format.js';
+import { checksum } from '../base/bytes.ts';
+import { writeAtomically, readTextFile, type Disk } from '../disk/disk.ts';
+import { LogStoreError, refuse } from '../base/errors.ts';
+import { FORMAT_MAX, FORMAT_VERSION, META_FILE } from '../base/format.ts';
 
 /** The cluster and the server that a data directory belongs to. They never change. */
 export interface FolderIdentity {

@@ -5,8 +5,8 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isOutOfDescriptors, systemCodeOf } from '../base/errors.js';
-import { LOCK_SOCKET_NAME, TEMPORARY_SUFFIX } from '../base/format.js';
+import { isOutOfDescriptors, systemCodeOf } from '../base/errors.ts';
+import { LOCK_SOCKET_NAME, TEMPORARY_SUFFIX } from '../base/format.ts';
 
 /**
  * How long to keep trying to lock a directory that another process holds or is also trying to lock.

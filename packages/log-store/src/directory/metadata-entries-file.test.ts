@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Disk } from '../disk/disk.js';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { Notes } from './metadata-entries-file.js';
+import type { Disk } from '../disk/disk.ts';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { Notes } from './metadata-entries-file.ts';
 
 async function opened(disk: Disk): Promise<Notes> {
   const notes = new Notes(disk, 'data');

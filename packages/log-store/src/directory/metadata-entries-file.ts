@@ -1,6 +1,6 @@
-import { checksum } from '../base/bytes.js';
-import { writeAtomically, readTextFile, type Disk } from '../disk/disk.js';
-import { NOTES_FILE } from '../base/format.js';
+import { checksum } from '../base/bytes.ts';
+import { writeAtomically, readTextFile, type Disk } from '../disk/disk.ts';
+import { NOTES_FILE } from '../base/format.ts';
 
 /**
  * The metadata file has this first line, then one line for each entry (name, space, value), and

@@ -1,7 +1,7 @@
 import { access, constants, open, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { LogStoreError, systemCodeOf } from '../base/errors.js';
-import { DAMAGE_FILE, HARD_STATE_FILE, META_FILE, NOTES_FILE, sequenceOf, snapshotZxidOf } from '../base/format.js';
+import { LogStoreError, systemCodeOf } from '../base/errors.ts';
+import { DAMAGE_FILE, HARD_STATE_FILE, META_FILE, NOTES_FILE, sequenceOf, snapshotZxidOf } from '../base/format.ts';
 
 const DENIED: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM', 'EROFS']);
 

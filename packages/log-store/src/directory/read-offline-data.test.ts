@@ -1,9 +1,9 @@
 import { endOf, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, comparableBlock } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { DIRECTORY, openAndRead } from '../testing/test-store.js';
-import { readStoppedFolder } from './read-offline-data.js';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { DIRECTORY, openAndRead } from '../testing/test-store.ts';
+import { readStoppedFolder } from './read-offline-data.ts';
 
 it('a restore reads the blocks that a restart recovers, wherever the log is cut', async () => {
   const device = new MemoryDisk();

@@ -10,15 +10,15 @@ import {
   type StateSnapshot,
   type Zxid,
 } from '@zkl/consensus';
-import type { Disk } from '../disk/disk.js';
-import { invariant, LogStoreError } from '../base/errors.js';
-import { type FolderIdentity, readIdentity } from './identity.js';
-import { LogIndex } from '../log/log-index.js';
-import { readFromDisk } from '../log/log-reader.js';
-import { nodeDisk } from '../disk/node-disk.js';
-import { Notes } from './metadata-entries-file.js';
-import { openSnapshotState } from '../snapshot/snapshot-file.js';
-import { salvageable, scanDirectory } from './directory-scan.js';
+import type { Disk } from '../disk/disk.ts';
+import { invariant, LogStoreError } from '../base/errors.ts';
+import { type FolderIdentity, readIdentity } from './identity.ts';
+import { LogIndex } from '../log/log-index.ts';
+import { readFromDisk } from '../log/log-reader.ts';
+import { nodeDisk } from '../disk/node-disk.ts';
+import { Notes } from './metadata-entries-file.ts';
+import { openSnapshotState } from '../snapshot/snapshot-file.ts';
+import { salvageable, scanDirectory } from './directory-scan.ts';
 
 const READ_BYTES = 4 * 1024 * 1024;
 const INDEX_EVERY_BYTES = 65_536;

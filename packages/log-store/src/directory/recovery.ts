@@ -1,14 +1,14 @@
 import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
-import { copyAside, emptyDamagedDirectory, moveAside, writeDamage } from './damage-file.js';
-import type { Disk } from '../disk/disk.js';
-import { LogStoreError } from '../base/errors.js';
-import { HARD_STATE_FILE } from '../base/format.js';
-import { readFrameBody, readFrameHeader } from '../log/frame.js';
-import { createHardState, HARD_STATE_ZERO, type HardStateRecord } from './hard-state-file.js';
-import type { LogFault, ScannedSegment } from '../log/log-scan.js';
-import type { LogIndex } from '../log/log-index.js';
-import type { SegmentFile } from '../log/segment-file.js';
-import type { DirectoryScan } from './directory-scan.js';
+import { copyAside, emptyDamagedDirectory, moveAside, writeDamage } from './damage-file.ts';
+import type { Disk } from '../disk/disk.ts';
+import { LogStoreError } from '../base/errors.ts';
+import { HARD_STATE_FILE } from '../base/format.ts';
+import { readFrameBody, readFrameHeader } from '../log/frame.ts';
+import { createHardState, HARD_STATE_ZERO, type HardStateRecord } from './hard-state-file.ts';
+import type { LogFault, ScannedSegment } from '../log/log-scan.ts';
+import type { LogIndex } from '../log/log-index.ts';
+import type { SegmentFile } from '../log/segment-file.ts';
+import type { DirectoryScan } from './directory-scan.ts';
 
 /** The result of recovery, from which a store starts. */
 export interface Recovery {

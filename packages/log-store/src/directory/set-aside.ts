@@ -1,8 +1,8 @@
-import { clearDamage, readDamage, writeDamage } from './damage-file.js';
-import type { Disk } from '../disk/disk.js';
-import { systemCodeOf } from '../base/errors.js';
-import { HARD_STATE_FILE, NOTES_FILE, sequenceOf, snapshotZxidOf } from '../base/format.js';
-import { createHardState, HARD_STATE_ZERO, readHardState } from './hard-state-file.js';
+import { clearDamage, readDamage, writeDamage } from './damage-file.ts';
+import type { Disk } from '../disk/disk.ts';
+import { systemCodeOf } from '../base/errors.ts';
+import { HARD_STATE_FILE, NOTES_FILE, sequenceOf, snapshotZxidOf } from '../base/format.ts';
+import { createHardState, HARD_STATE_ZERO, readHardState } from './hard-state-file.ts';
 
 /**
  * Sets all data in a data directory aside, so that the server restarts as if with an empty disk.

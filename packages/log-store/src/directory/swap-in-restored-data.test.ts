@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import type { Disk } from '../disk/disk.js';
-import { segmentName, snapshotName } from '../base/format.js';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { StrictDisk } from '../testing/test-strict-disk.js';
-import { isDataFile, swapData, rollBackInterruptedSwap } from './swap-in-restored-data.js';
+import type { Disk } from '../disk/disk.ts';
+import { segmentName, snapshotName } from '../base/format.ts';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { StrictDisk } from '../testing/test-strict-disk.ts';
+import { isDataFile, swapData, rollBackInterruptedSwap } from './swap-in-restored-data.ts';
 
 const COMMON = ['meta', 'hard-state', 'history', segmentName(2)];
 const OLD = [...COMMON, 'damage', segmentName(1)].map((name) => `${name} old`).sort();

@@ -1,5 +1,5 @@
-import { type Disk, readWholeFile, writeAtomically } from '../disk/disk.js';
-import { LogStoreError } from '../base/errors.js';
+import { type Disk, readWholeFile, writeAtomically } from '../disk/disk.ts';
+import { LogStoreError } from '../base/errors.ts';
 import {
   DAMAGE_FILE,
   HARD_STATE_FILE,
@@ -9,8 +9,8 @@ import {
   RESTORE_DIRECTORY,
   sequenceOf,
   snapshotZxidOf,
-} from '../base/format.js';
-import { namesIn } from './set-aside.js';
+} from '../base/format.ts';
+import { namesIn } from './set-aside.ts';
 
 /**
  * Replaces the data in a directory with that in its subdirectory `restore-new`. The files are moved

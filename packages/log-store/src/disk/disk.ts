@@ -1,4 +1,4 @@
-import { systemCodeOf } from '../base/errors.js';
+import { systemCodeOf } from '../base/errors.ts';
 
 /**
  * The file system interface of the store. `nodeDisk` implements it for production, and `MemoryDisk`

@@ -1,9 +1,9 @@
 /** The crash tests and the simulator find only the bugs whose faults this disk produces. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import type { OpenMode } from './disk.js';
-import { MemoryDisk } from './memory-disk.js';
-import type { CrashFate } from './memory-file.js';
+import type { OpenMode } from './disk.ts';
+import { MemoryDisk } from './memory-disk.ts';
+import type { CrashFate } from './memory-file.ts';
 
 /** In these tests a letter stands for half a sector of that byte, and `_` for zeros. */
 const UNIT = 256;

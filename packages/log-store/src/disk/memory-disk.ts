@@ -1,6 +1,6 @@
-import type { Disk, DiskFile, OpenMode } from './disk.js';
-import type { DiskOperation } from './disk-operation.js';
-import { type CrashFate, MemoryFile } from './memory-file.js';
+import type { Disk, DiskFile, OpenMode } from './disk.ts';
+import type { DiskOperation } from './disk-operation.ts';
+import { type CrashFate, MemoryFile } from './memory-file.ts';
 
 export interface MemoryDiskOptions {
   /**

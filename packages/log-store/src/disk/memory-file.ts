@@ -1,6 +1,6 @@
-import type { DiskFile } from './disk.js';
-import type { DiskOperation } from './disk-operation.js';
-import { SECTOR_BYTES } from '../base/format.js';
+import type { DiskFile } from './disk.ts';
+import type { DiskOperation } from './disk-operation.ts';
+import { SECTOR_BYTES } from '../base/format.ts';
 
 interface PendingState {
   /**

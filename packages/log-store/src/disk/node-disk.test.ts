@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { replace, systemError } from '../testing/stub-node-builtins.js';
-import type { Disk, DiskFile } from './disk.js';
-import { MemoryDisk } from './memory-disk.js';
-import { nodeDisk } from './node-disk.js';
+import { replace, systemError } from '../testing/stub-node-builtins.ts';
+import type { Disk, DiskFile } from './disk.ts';
+import { MemoryDisk } from './memory-disk.ts';
+import { nodeDisk } from './node-disk.ts';
 
 let root: string;
 beforeEach(async () => {

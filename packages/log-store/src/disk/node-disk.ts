@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import * as fsp from 'node:fs/promises';
 import { promisify } from 'node:util';
-import type { Disk, DiskFile, OpenMode } from './disk.js';
-import { renameFile } from './rename-file.js';
+import type { Disk, DiskFile, OpenMode } from './disk.ts';
+import { renameFile } from './rename-file.ts';
 
 /**
  * Returns a `Disk` for real files. It uses the thread pool and never blocks the event loop.

@@ -3,10 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { FileLogStore } from '../file-log-store.js';
-import { storeOn } from '../testing/test-store.js';
-import { MemoryDisk } from './memory-disk.js';
-import { nudgeThreadPool } from './nudge-thread-pool.js';
+import { FileLogStore } from '../file-log-store.ts';
+import { storeOn } from '../testing/test-store.ts';
+import { MemoryDisk } from './memory-disk.ts';
+import { nudgeThreadPool } from './nudge-thread-pool.ts';
 
 /** Records the real timers and the nudges that start during a test. */
 function observe(): { readonly timers: Set<NodeJS.Timeout>; readonly nudged: () => Promise<void> } {

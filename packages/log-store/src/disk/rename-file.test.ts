@@ -1,7 +1,7 @@
 import { rename } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { renameFile } from './rename-file.js';
+import { renameFile } from './rename-file.ts';
 
 vi.mock('node:fs/promises');
 vi.mock('node:timers/promises');

@@ -1,6 +1,6 @@
 import { endOf, endsAfter, follows, prevOf, sameZxid, type Block, type LogRead, type Zxid } from '@zkl/consensus';
-import { invariant } from '../base/errors.js';
-import { RECORD_HEADER_BYTES } from '../base/format.js';
+import { invariant } from '../base/errors.ts';
+import { RECORD_HEADER_BYTES } from '../base/format.ts';
 
 /** The estimated memory that a cached block takes in addition to its payload. */
 const BLOCK_OVERHEAD_BYTES = 256;

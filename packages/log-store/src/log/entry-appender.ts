@@ -1,6 +1,6 @@
 import { type Block, COUNTER_MAX, endOf, joinOperations, type Zxid } from '@zkl/consensus';
 import { bytesFault, integerFault, PAYLOAD_BYTES_MAX } from '@zkl/consensus/internal';
-import { LogStoreError, refuse } from '../base/errors.js';
+import { LogStoreError, refuse } from '../base/errors.ts';
 
 const WAITING_MAX = 65_536;
 

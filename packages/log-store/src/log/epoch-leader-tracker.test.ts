@@ -2,9 +2,9 @@ import { Readable } from 'node:stream';
 import { endOf, type Block } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { openAndRead } from '../testing/test-store.js';
-import { EpochMarks } from './epoch-leader-tracker.js';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { openAndRead } from '../testing/test-store.ts';
+import { EpochMarks } from './epoch-leader-tracker.ts';
 
 function block(epoch: number, firstCounter: number, timeMs: number, leader = epoch): Block {
   const position = { epoch, leader, firstCounter, count: 1, prevEpoch: 0, prevCounter: 0 };

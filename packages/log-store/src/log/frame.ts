@@ -1,5 +1,5 @@
 import type { Block, Zxid } from '@zkl/consensus';
-import { alignUp, checksum, getUint53, setUint53, viewOf } from '../base/bytes.js';
+import { alignUp, checksum, getUint53, setUint53, viewOf } from '../base/bytes.ts';
 import {
   END_MARK,
   FRAME_HEADER_BYTES,
@@ -7,8 +7,8 @@ import {
   FRAME_TRAILER_BYTES,
   SECTOR_BYTES,
   TRAILER_MAGIC,
-} from '../base/format.js';
-import { decodeRecord } from './record.js';
+} from '../base/format.ts';
+import { decodeRecord } from './record.ts';
 
 /**
  * A frame is one write to the log: a header, the records of one group commit, and a trailer. Frames

@@ -1,6 +1,6 @@
 import { compareZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
-import { invariant } from '../base/errors.js';
-import type { SegmentFile } from './segment-file.js';
+import { invariant } from '../base/errors.ts';
+import type { SegmentFile } from './segment-file.ts';
 
 /** A contiguous range of the log's blocks within one segment. A truncation ends a run. */
 export interface Run {

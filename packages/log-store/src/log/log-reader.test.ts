@@ -1,8 +1,8 @@
 import { endOf, ZXID_ZERO, type Block } from '@zkl/consensus';
 import { BlockMaker, comparableBlock } from '@zkl/consensus/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { storeOn } from '../testing/test-store.js';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { storeOn } from '../testing/test-store.ts';
 
 async function withOneFrame(reuseBuffers: boolean) {
   const store = storeOn(new MemoryDisk(), { reuseBuffers });

@@ -1,10 +1,10 @@
 import { endOf, endsAfter, follows, prevOf, type Block, type LogRead, type Zxid } from '@zkl/consensus';
-import type { Disk, DiskFile } from '../disk/disk.js';
-import { LogStoreError, systemCodeOf } from '../base/errors.js';
-import { FRAME_HEADER_BYTES } from '../base/format.js';
-import { nextFrameAt, readFrameBody, readFrameHeader } from './frame.js';
-import type { LogIndex, Run } from './log-index.js';
-import { RECORD_HEADER_BYTES } from '../base/format.js';
+import type { Disk, DiskFile } from '../disk/disk.ts';
+import { LogStoreError, systemCodeOf } from '../base/errors.ts';
+import { FRAME_HEADER_BYTES } from '../base/format.ts';
+import { nextFrameAt, readFrameBody, readFrameHeader } from './frame.ts';
+import type { LogIndex, Run } from './log-index.ts';
+import { RECORD_HEADER_BYTES } from '../base/format.ts';
 
 const WINDOW_BYTES_MIN = 65_536;
 const WINDOW_BYTES_MAX = 4 * 1024 * 1024;

@@ -1,9 +1,9 @@
 import { endOf, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, comparableBlock, type ComparableBlock } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { inspectFolder } from '../inspect.js';
-import { DIRECTORY, openAndRead, readBlocks, storeOn } from '../testing/test-store.js';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { inspectFolder } from '../inspect.ts';
+import { DIRECTORY, openAndRead, readBlocks, storeOn } from '../testing/test-store.ts';
 
 /** Writes several segments, in frames of two blocks. The last one is not full. */
 async function writeLog(): Promise<{ device: MemoryDisk; written: ComparableBlock[] }> {

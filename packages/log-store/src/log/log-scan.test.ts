@@ -1,8 +1,8 @@
 import { BlockMaker, comparableBlock } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
-import { SEGMENT_HEADER_BYTES } from '../base/format.js';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { DIRECTORY, openAndRead } from '../testing/test-store.js';
+import { SEGMENT_HEADER_BYTES } from '../base/format.ts';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { DIRECTORY, openAndRead } from '../testing/test-store.ts';
 
 // Every remaining checksum is correct, so only the zxids show that writes are missing.
 it.each(['missing', 'empty'])('a log ends with damage before a segment in its middle that is %s', async (how) => {

@@ -9,13 +9,13 @@ import {
   type Block,
   type Zxid,
 } from '@zkl/consensus';
-import { isBlank } from '../base/bytes.js';
-import { type Disk, readWholeFile } from '../disk/disk.js';
-import { SEGMENT_HEADER_BYTES } from '../base/format.js';
-import { decodeSegmentHeader } from './segment-header.js';
-import { comparePosition, type LogPosition, type SegmentFile } from './segment-file.js';
-import { type ScannedFrame, scanSegment, type SegmentTail } from './segment-scan.js';
-import type { LogIndex } from './log-index.js';
+import { isBlank } from '../base/bytes.ts';
+import { type Disk, readWholeFile } from '../disk/disk.ts';
+import { SEGMENT_HEADER_BYTES } from '../base/format.ts';
+import { decodeSegmentHeader } from './segment-header.ts';
+import { comparePosition, type LogPosition, type SegmentFile } from './segment-file.ts';
+import { type ScannedFrame, scanSegment, type SegmentTail } from './segment-scan.ts';
+import type { LogIndex } from './log-index.ts';
 
 /**
  * The maximum padding for a segment file that is shorter than its header claims. It limits the

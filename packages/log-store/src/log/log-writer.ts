@@ -1,12 +1,12 @@
 import type { Block, Zxid } from '@zkl/consensus';
-import { alignUp } from '../base/bytes.js';
-import type { Disk, DiskFile } from '../disk/disk.js';
-import { directoryLost, diskError, invariant, isDiskFull, systemCodeOf } from '../base/errors.js';
-import { CONTROL_RESERVE_BYTES, FRAME_HEADER_BYTES, SEGMENT_HEADER_BYTES } from '../base/format.js';
-import { bodyThatFits, encodeFrame, frameBytes, nextFrameAt } from './frame.js';
-import { PreallocationPacer } from './preallocation-pacer.js';
-import { recordOf } from './record.js';
-import { createSegment, type LogPosition, type SegmentFile } from './segment-file.js';
+import { alignUp } from '../base/bytes.ts';
+import type { Disk, DiskFile } from '../disk/disk.ts';
+import { directoryLost, diskError, invariant, isDiskFull, systemCodeOf } from '../base/errors.ts';
+import { CONTROL_RESERVE_BYTES, FRAME_HEADER_BYTES, SEGMENT_HEADER_BYTES } from '../base/format.ts';
+import { bodyThatFits, encodeFrame, frameBytes, nextFrameAt } from './frame.ts';
+import { PreallocationPacer } from './preallocation-pacer.ts';
+import { recordOf } from './record.ts';
+import { createSegment, type LogPosition, type SegmentFile } from './segment-file.ts';
 
 export interface LogWriterOptions {
   readonly disk: Disk;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PreallocationPacer } from './preallocation-pacer.js';
+import { PreallocationPacer } from './preallocation-pacer.ts';
 
 /** Waits for the fractions 0, 0.5 and 1 in turn, and records those that the pace has allowed. */
 function reached(pace: PreallocationPacer): { readonly shares: number[]; readonly settled: () => Promise<void> } {

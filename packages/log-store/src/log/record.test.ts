@@ -3,7 +3,7 @@ import { BlockMaker, sampleMemberList } from '@zkl/consensus/testing';
 import { joinOperations, type Block } from '@zkl/consensus';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeRecord, encodeRecord, recordOf } from './record.js';
+import { decodeRecord, encodeRecord, recordOf } from './record.ts';
 
 const uint32 = fc.integer({ min: 0, max: 0xffff_ffff });
 

@@ -1,8 +1,8 @@
 import { decodeMemberList, encodeMemberList, takeRoomBefore, type Block, type MemberList } from '@zkl/consensus';
 import { blockFault } from '@zkl/consensus/internal';
-import { checksum, viewOf } from '../base/bytes.js';
-import { LogStoreError } from '../base/errors.js';
-import { RECORD_HEADER_BYTES, RECORD_MAGIC } from '../base/format.js';
+import { checksum, viewOf } from '../base/bytes.ts';
+import { LogStoreError } from '../base/errors.ts';
+import { RECORD_HEADER_BYTES, RECORD_MAGIC } from '../base/format.ts';
 
 /**
  * A record is the checksummed, little-endian encoding of a block, which is used both on disk and

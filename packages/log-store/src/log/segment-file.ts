@@ -1,7 +1,7 @@
-import type { Disk, DiskFile } from '../disk/disk.js';
-import { SEGMENT_HEADER_BYTES, TEMPORARY_SUFFIX, segmentName } from '../base/format.js';
-import type { PreallocationPacer } from './preallocation-pacer.js';
-import { encodeSegmentHeader, type SegmentHeader } from './segment-header.js';
+import type { Disk, DiskFile } from '../disk/disk.ts';
+import { SEGMENT_HEADER_BYTES, TEMPORARY_SUFFIX, segmentName } from '../base/format.ts';
+import type { PreallocationPacer } from './preallocation-pacer.ts';
+import { encodeSegmentHeader, type SegmentHeader } from './segment-header.ts';
 
 /** A segment of the log on disk. */
 export interface SegmentFile {

@@ -1,12 +1,12 @@
-import { checksum, getUint53, setUint53, viewOf } from '../base/bytes.js';
+import { checksum, getUint53, setUint53, viewOf } from '../base/bytes.ts';
 import {
   END_MARK,
   FORMAT_VERSION,
   SEGMENT_HEADER_BYTES,
   SEGMENT_HEADER_COPY_AT,
   SEGMENT_MAGIC,
-} from '../base/format.js';
-import type { SegmentId } from './frame.js';
+} from '../base/format.ts';
+import type { SegmentId } from './frame.ts';
 
 /**
  * The header of a segment file. It is stored twice, in separate sectors, because without its salt

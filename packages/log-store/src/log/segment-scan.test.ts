@@ -1,11 +1,11 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
-import { segmentName } from '../base/format.js';
-import { readStoppedFolder } from '../directory/read-offline-data.js';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { inspectFolder } from '../inspect.js';
-import { DIRECTORY, openAndRead } from '../testing/test-store.js';
+import { segmentName } from '../base/format.ts';
+import { readStoppedFolder } from '../directory/read-offline-data.ts';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { inspectFolder } from '../inspect.ts';
+import { DIRECTORY, openAndRead } from '../testing/test-store.ts';
 
 const PATH = `${DIRECTORY}/${segmentName(1)}`;
 /** The offsets in a segment with one frame. `SECTOR` is the last sector of the payload. */

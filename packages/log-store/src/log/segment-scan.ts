@@ -1,12 +1,12 @@
 import type { Block, Zxid } from '@zkl/consensus';
-import { firstNonZero, isBlank, viewOf } from '../base/bytes.js';
+import { firstNonZero, isBlank, viewOf } from '../base/bytes.ts';
 import {
   FRAME_HEADER_BYTES,
   FRAME_MAGIC,
   FRAME_TRAILER_BYTES,
   SECTOR_BYTES,
   SEGMENT_HEADER_BYTES,
-} from '../base/format.js';
+} from '../base/format.ts';
 import {
   countSectors,
   type FrameHeader,
@@ -16,7 +16,7 @@ import {
   readFrameHeader,
   type SegmentId,
   trailerAt,
-} from './frame.js';
+} from './frame.ts';
 
 /**
  * Reads the frames of a segment, and classifies what follows the last good one: clean, torn or

@@ -1,10 +1,10 @@
 import { digest, pattern } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
-import { snapshotName } from '../base/format.js';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { inspectFolder } from '../inspect.js';
-import { DIRECTORY, openAndRead, readSnapshot } from '../testing/test-store.js';
-import { StrictDisk } from '../testing/test-strict-disk.js';
+import { snapshotName } from '../base/format.ts';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { inspectFolder } from '../inspect.ts';
+import { DIRECTORY, openAndRead, readSnapshot } from '../testing/test-store.ts';
+import { StrictDisk } from '../testing/test-strict-disk.ts';
 
 const ZXID = { epoch: 1, counter: 1 };
 const PATH = `${DIRECTORY}/${snapshotName(ZXID)}`;

@@ -7,14 +7,14 @@ import {
   type StateSnapshot,
   type Zxid,
 } from '@zkl/consensus';
-import type { Disk, DiskFile } from '../disk/disk.js';
-import { LogStoreError, systemCodeOf } from '../base/errors.js';
+import type { Disk, DiskFile } from '../disk/disk.ts';
+import { LogStoreError, systemCodeOf } from '../base/errors.ts';
 import {
   SNAPSHOT_BLOCK_BYTES,
   SNAPSHOT_BLOCK_HEADER_BYTES,
   SNAPSHOT_FOOTER_BYTES,
   SNAPSHOT_HEADER_BYTES,
-} from '../base/format.js';
+} from '../base/format.ts';
 import {
   decodeSnapshotFooter,
   decodeSnapshotHeader,
@@ -23,7 +23,7 @@ import {
   snapshotFileBytes,
   type SnapshotFooter,
   type SnapshotHeader,
-} from './snapshot-format.js';
+} from './snapshot-format.ts';
 
 /** A snapshot file whose header and footer are intact. */
 export interface SnapshotInfo extends SnapshotFooter {

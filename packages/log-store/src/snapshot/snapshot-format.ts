@@ -1,5 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
-import { checksum, getUint53, setUint53, viewOf } from '../base/bytes.js';
+import { checksum, getUint53, setUint53, viewOf } from '../base/bytes.ts';
 import {
   END_MARK,
   FORMAT_VERSION,
@@ -9,8 +9,8 @@ import {
   SNAPSHOT_FOOTER_MAGIC,
   SNAPSHOT_HEADER_BYTES,
   SNAPSHOT_MAGIC,
-} from '../base/format.js';
-import type { LogPosition } from '../log/segment-file.js';
+} from '../base/format.ts';
+import type { LogPosition } from '../log/segment-file.ts';
 
 /**
  * A snapshot file has a header, checksummed blocks of at most 64 KiB, and a footer. A block's

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { FileLogStore } from '../file-log-store.js';
-import type { DiskOperation } from '../disk/disk-operation.js';
-import { MemoryDisk } from '../disk/memory-disk.js';
+import { FileLogStore } from '../file-log-store.ts';
+import type { DiskOperation } from '../disk/disk-operation.ts';
+import { MemoryDisk } from '../disk/memory-disk.ts';
 
 const MIB = 1024 * 1024;
 const CHUNK_BYTES = 256 * 1024;

@@ -1,11 +1,11 @@
 import { compareZxid, type LoggedMemberList, type Zxid } from '@zkl/consensus';
-import type { Disk } from '../disk/disk.js';
-import { diskError, LogStoreError, systemCodeOf } from '../base/errors.js';
-import { snapshotName, TEMPORARY_SUFFIX } from '../base/format.js';
-import type { LogPosition } from '../log/segment-file.js';
-import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from './snapshot-file.js';
-import type { SnapshotFooter, SnapshotHeader } from './snapshot-format.js';
-import { SnapshotWriter } from './snapshot-writer.js';
+import type { Disk } from '../disk/disk.ts';
+import { diskError, LogStoreError, systemCodeOf } from '../base/errors.ts';
+import { snapshotName, TEMPORARY_SUFFIX } from '../base/format.ts';
+import type { LogPosition } from '../log/segment-file.ts';
+import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from './snapshot-file.ts';
+import type { SnapshotFooter, SnapshotHeader } from './snapshot-format.ts';
+import { SnapshotWriter } from './snapshot-writer.ts';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 

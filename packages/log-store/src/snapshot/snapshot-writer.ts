@@ -1,12 +1,12 @@
-import type { DiskFile } from '../disk/disk.js';
-import { SNAPSHOT_BLOCK_BYTES, SNAPSHOT_BLOCK_HEADER_BYTES, SNAPSHOT_HEADER_BYTES } from '../base/format.js';
+import type { DiskFile } from '../disk/disk.ts';
+import { SNAPSHOT_BLOCK_BYTES, SNAPSHOT_BLOCK_HEADER_BYTES, SNAPSHOT_HEADER_BYTES } from '../base/format.ts';
 import {
   encodeSnapshotBlock,
   encodeSnapshotFooter,
   encodeSnapshotHeader,
   type SnapshotFooter,
   type SnapshotHeader,
-} from './snapshot-format.js';
+} from './snapshot-format.ts';
 
 /** Chunks smaller than this are buffered and written together. */
 const GATHER_BYTES = 4096;

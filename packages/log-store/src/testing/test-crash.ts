@@ -1,9 +1,9 @@
 import { BlockMaker, comparableBlock, digest } from '@zkl/consensus/testing';
 import { compareZxid, endOf, sameZxid, ZXID_ZERO, type LogStore, type LogWrite, type Zxid } from '@zkl/consensus';
 import { expect } from 'vitest';
-import type { DiskOperation } from '../disk/disk-operation.js';
-import { MemoryDisk } from '../disk/memory-disk.js';
-import { openAndRead, storeOn } from './test-store.js';
+import type { DiskOperation } from '../disk/disk-operation.ts';
+import { MemoryDisk } from '../disk/memory-disk.ts';
+import { openAndRead, storeOn } from './test-store.ts';
 
 /**
  * Helpers for crash tests: they record a store's disk operations, and check what recovery finds.

@@ -1,8 +1,8 @@
 import { BlockMaker, type ComparableBlock, comparableBlock, digest, pattern } from '@zkl/consensus/testing';
 import { endOf, type Block, type LogStore, type RecoveredLog, type Zxid } from '@zkl/consensus';
-import { FileLogStore } from '../file-log-store.js';
-import type { MemoryDisk } from '../disk/memory-disk.js';
-import type { FileLogStoreOptions } from '../options.js';
+import { FileLogStore } from '../file-log-store.ts';
+import type { MemoryDisk } from '../disk/memory-disk.ts';
+import type { FileLogStoreOptions } from '../options.ts';
 
 /** Test helpers: an in-memory store with tiny segments, and functions that read its contents. */
 

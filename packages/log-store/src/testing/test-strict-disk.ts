@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { DiskOperationKind } from '../disk/disk-operation.js';
-import type { Disk, DiskFile, OpenMode } from '../disk/disk.js';
-import type { MemoryDisk } from '../disk/memory-disk.js';
+import type { DiskOperationKind } from '../disk/disk-operation.ts';
+import type { Disk, DiskFile, OpenMode } from '../disk/disk.ts';
+import type { MemoryDisk } from '../disk/memory-disk.ts';
 
 /** A sequence of operations, of which each must wait for the one before it. */
 interface Task {

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
 import type { Client } from '@zkl/client-sdk';
-import { Leases, Taken, type FreshLease } from '../leases.js';
-import { oneClient } from '../extract-single-client.js';
-import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from '../settings.js';
-import { emitGuarded } from '../emit-guarded.js';
+import { Leases, Taken, type FreshLease } from '../leases.ts';
+import { oneClient } from '../extract-single-client.ts';
+import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from '../settings.ts';
+import { emitGuarded } from '../emit-guarded.ts';
 import { checkArguments } from '@zkl/client-sdk/internal';
 
 /** The options of redlock 4. */

@@ -3,11 +3,11 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatZxid, sameZxid, type Block } from '@zkl/consensus';
 import { ZnodeStateMachine, type ChangeHistory } from '@zkl/state-machine';
-import { DigestCheck } from './digest-check.js';
-import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
-import { beginBackup, encodeHead, type BackupHead } from './headers.js';
-import { joinRecords, splitRecords } from './records.js';
-import type { Moment } from './restore-point.js';
+import { DigestCheck } from './digest-check.ts';
+import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.ts';
+import { beginBackup, encodeHead, type BackupHead } from './headers.ts';
+import { joinRecords, splitRecords } from './records.ts';
+import type { Moment } from './restore-point.ts';
 
 /** The parts of a backup file: its header, a snapshot, and the log blocks after the snapshot. */
 export interface BackupContent {

@@ -3,11 +3,11 @@ import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import type { CopySource } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { resolveOptions } from '../options/resolve-options.js';
-import { creation, TestLog, uuidOf } from '../testing/test-backups.js';
-import { framesOf } from '../testing/test-backup-frames.js';
-import { decodeBackup } from './backup-file.js';
-import { backupPages, type BackupOrigin } from './backup-pages.js';
+import { resolveOptions } from '../options/resolve-options.ts';
+import { creation, TestLog, uuidOf } from '../testing/test-backups.ts';
+import { framesOf } from '../testing/test-backup-frames.ts';
+import { decodeBackup } from './backup-file.ts';
+import { backupPages, type BackupOrigin } from './backup-pages.ts';
 
 const LOG = new TestLog(1)
   .add([creation('/large', 'abcdefg'.repeat(90_000))])

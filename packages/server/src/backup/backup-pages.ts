@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { compareZxid, endOf, sameZxid, ZXID_ZERO, type Block, type CopySource, type Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { ServerOptions } from '../options/resolve-options.js';
-import { VERSION } from '../base/version.js';
-import type { Membership } from '../replica/membership.js';
-import { encodeBackup } from './backup-file.js';
-import type { BackupHead } from './headers.js';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import { VERSION } from '../base/version.ts';
+import type { Membership } from '../replica/membership.ts';
+import { encodeBackup } from './backup-file.ts';
+import type { BackupHead } from './headers.ts';
 
 /** Producing a page of this size blocks the event loop for well under a millisecond. */
 const PAGE_BYTES = 256 * 1024;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Page } from './backup-pages.js';
-import { BackupSender } from './backup-sender.js';
+import type { Page } from './backup-pages.ts';
+import { BackupSender } from './backup-sender.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { formatZxid } from '@zkl/consensus';
-import type { Logger } from '../base/logging/logger.js';
-import { rejected, type Failure } from '../base/errors/request-failure.js';
-import type { Page } from './backup-pages.js';
+import type { Logger } from '../base/logging/logger.ts';
+import { rejected, type Failure } from '../base/errors/request-failure.ts';
+import type { Page } from './backup-pages.ts';
 
 /** A request for a page gets a response after this time, with no data if the page is not ready. */
 const RESPONSE_MS = 250;

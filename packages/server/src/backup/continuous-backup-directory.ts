@@ -2,11 +2,11 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makePrivateDirectory } from '@zkl/client-sdk/backup';
 import { renameFile, lockFolder, LogStoreError, nodeDisk, type FolderLock } from '@zkl/log-store';
-import { BackupError, unusable } from './backup-error.js';
-import { readBackupHead } from './backup-file.js';
-import { prunable, followPath, isFollowFolder, listFollowFiles } from './continuous-backup-file-names.js';
-import type { BackupHead } from './headers.js';
-import { LogAppender } from './log-file.js';
+import { BackupError, unusable } from './backup-error.ts';
+import { readBackupHead } from './backup-file.ts';
+import { prunable, followPath, isFollowFolder, listFollowFiles } from './continuous-backup-file-names.ts';
+import type { BackupHead } from './headers.ts';
+import { LogAppender } from './log-file.ts';
 
 const UNFINISHED = /^follow-.*\.part$/;
 /** Entries that a directory may contain and still count as empty. */

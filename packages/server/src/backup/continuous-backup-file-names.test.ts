@@ -11,10 +11,10 @@ import {
   uuidOf,
   writeBackup,
   WRONG_DIGEST,
-} from '../testing/test-backups.js';
-import { memberListOf } from '../testing/test-member-lists.js';
-import { followPath, listFollowFiles, prunable } from './continuous-backup-file-names.js';
-import { loadBackup, replayChanges, verifyBackup, type ChangeVisitor, type Until } from './index.js';
+} from '../testing/test-backups.ts';
+import { memberListOf } from '../testing/test-member-lists.ts';
+import { followPath, listFollowFiles, prunable } from './continuous-backup-file-names.ts';
+import { loadBackup, replayChanges, verifyBackup, type ChangeVisitor, type Until } from './index.ts';
 
 const DAMAGED = { code: 'BACKUP_DAMAGED' };
 const UNUSABLE = { code: 'BACKUP_UNUSABLE' };

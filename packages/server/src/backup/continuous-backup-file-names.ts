@@ -3,7 +3,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { compareZxid, type Zxid } from '@zkl/consensus';
-import { unreadable } from './backup-error.js';
+import { unreadable } from './backup-error.ts';
 
 /** A backup file that ends at `zxid`, or a log file that starts after `zxid`. */
 export interface FollowFile {

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { FileTrace } from '@zkl/dev-tools/file-trace';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { corrupt, directoryOfTest, TestLog, uuidOf, writeBackup } from '../testing/test-backups.js';
-import { listFollowFiles } from './continuous-backup-file-names.js';
-import { FollowDirectory } from './continuous-backup-directory.js';
+import { corrupt, directoryOfTest, TestLog, uuidOf, writeBackup } from '../testing/test-backups.ts';
+import { listFollowFiles } from './continuous-backup-file-names.ts';
+import { FollowDirectory } from './continuous-backup-directory.ts';
 import {
   followCluster,
   loadBackup,
@@ -14,8 +14,8 @@ import {
   type FollowEvent,
   type FollowOptions,
   type FollowSource,
-} from './index.js';
-import { joinRecords } from './records.js';
+} from './index.ts';
+import { joinRecords } from './records.ts';
 
 const DAY_MS = 86_400_000;
 const OUTAGE = new Error('no quorum');

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { compareZxid } from '@zkl/consensus';
 import { nudgeThreadPool } from '@zkl/log-store/internal';
-import { zxidToBigint } from '../base/zxid-codec.js';
-import { FollowDirectory } from './continuous-backup-directory.js';
-import type { LogAppender } from './log-file.js';
-import { checkSetupArguments } from '../base/reject-misplaced-arguments.js';
+import { zxidToBigint } from '../base/zxid-codec.ts';
+import { FollowDirectory } from './continuous-backup-directory.ts';
+import type { LogAppender } from './log-file.ts';
+import { checkSetupArguments } from '../base/reject-misplaced-arguments.ts';
 
 /**
  * Access to the cluster that is backed up. `backupSource(client)` from `@zkl/client-sdk/backup`

@@ -1,7 +1,7 @@
 import { formatZxid, sameZxid, type Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { BackupError } from './backup-error.js';
-import type { FrameReader } from './frames.js';
+import type { BackupError } from './backup-error.ts';
+import type { FrameReader } from './frames.ts';
 
 /**
  * Compares a replayed state with the digests that servers reported along the way. A server whose

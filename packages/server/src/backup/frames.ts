@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
-import { BackupError, needsUpgrade, unreadable, unusable } from './backup-error.js';
+import { BackupError, needsUpgrade, unreadable, unusable } from './backup-error.ts';
 
 export const FRAME = { head: 1, snapshot: 2, blocks: 3, foot: 4, digest: 5 } as const;
 export const MAGIC = { backup: 'ZKLB', log: 'ZKLW' } as const;

@@ -8,8 +8,8 @@ import {
   type LevelPlan,
 } from '@zkl/wire';
 import { z } from 'zod';
-import type { FrameReader } from './frames.js';
-import { newerLevel } from './level-too-new.js';
+import type { FrameReader } from './frames.ts';
+import { newerLevel } from './level-too-new.ts';
 
 /** The header of a backup file. */
 export interface BackupHead {

@@ -5,13 +5,13 @@
  * without a server: following, loading and verifying. `restore/` turns a backup into a data
  * directory.
  */
-export { BackupError, type BackupErrorCode } from './backup-error.js';
-export { readBackupHead } from './backup-file.js';
-export { followCluster, type FollowEvent, type FollowOptions, type FollowSource } from './continuous-backup.js';
-export { isFollowFolder } from './continuous-backup-file-names.js';
-export type { BackupHead } from './headers.js';
-export { loadBackup, type LoadedBackup } from './load-backup.js';
-export { replayChanges, type ChangeVisitor } from './replay-changes.js';
-export { parseUntil } from './parse-restore-point.js';
-export { isAfter, type Moment, type Until } from './restore-point.js';
-export { verifyBackup, type VerifiedRange } from './verify-backup.js';
+export { BackupError, type BackupErrorCode } from './backup-error.ts';
+export { readBackupHead } from './backup-file.ts';
+export { followCluster, type FollowEvent, type FollowOptions, type FollowSource } from './continuous-backup.ts';
+export { isFollowFolder } from './continuous-backup-file-names.ts';
+export type { BackupHead } from './headers.ts';
+export { loadBackup, type LoadedBackup } from './load-backup.ts';
+export { replayChanges, type ChangeVisitor } from './replay-changes.ts';
+export { parseUntil } from './parse-restore-point.ts';
+export { isAfter, type Moment, type Until } from './restore-point.ts';
+export { verifyBackup, type VerifiedRange } from './verify-backup.ts';

@@ -1,6 +1,6 @@
 import { splitOperations, type Block } from '@zkl/consensus';
 import { CommandReader, LEVEL_MAX } from '@zkl/wire';
-import { needsUpgrade, type BackupError } from './backup-error.js';
+import { needsUpgrade, type BackupError } from './backup-error.ts';
 
 /** The error for data of a feature level above `LEVEL_MAX`. */
 export function newerLevel(subject: string, level: number, release?: string): BackupError {

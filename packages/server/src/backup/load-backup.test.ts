@@ -6,16 +6,16 @@ import { joinOperations, ZXID_ZERO, type Block, type Zxid } from '@zkl/consensus
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_MAX } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { inspectFollowFolder } from '../bin/inspect-continuous-backup.js';
-import { writeBackup } from '../testing/test-backups.js';
-import { followPath } from './continuous-backup-file-names.js';
-import { FollowDirectory } from './continuous-backup-directory.js';
-import { FRAME, FrameWriter, withFrames } from './frames.js';
-import { loadBackup } from './load-backup.js';
-import { LogAppender } from './log-file.js';
-import { joinRecords } from './records.js';
-import { replayChanges } from './replay-changes.js';
-import { verifyBackup } from './verify-backup.js';
+import { inspectFollowFolder } from '../bin/inspect-continuous-backup.ts';
+import { writeBackup } from '../testing/test-backups.ts';
+import { followPath } from './continuous-backup-file-names.ts';
+import { FollowDirectory } from './continuous-backup-directory.ts';
+import { FRAME, FrameWriter, withFrames } from './frames.ts';
+import { loadBackup } from './load-backup.ts';
+import { LogAppender } from './log-file.ts';
+import { joinRecords } from './records.ts';
+import { replayChanges } from './replay-changes.ts';
+import { verifyBackup } from './verify-backup.ts';
 
 const WRONG = 'ff'.repeat(8);
 const zxidAt = (counter: number): Zxid => (counter === 0 ? ZXID_ZERO : { epoch: 1, counter });

@@ -12,21 +12,21 @@ import {
   type Zxid,
 } from '@zkl/consensus';
 import type { ChangeHistory, ZnodeStateMachine } from '@zkl/state-machine';
-import { BackupError, unusable } from './backup-error.js';
-import { decodeBackup, lastWriteIn, readBackupHead, type RestoredFile } from './backup-file.js';
-import { DigestCheck } from './digest-check.js';
+import { BackupError, unusable } from './backup-error.ts';
+import { decodeBackup, lastWriteIn, readBackupHead, type RestoredFile } from './backup-file.ts';
+import { DigestCheck } from './digest-check.ts';
 import {
   isFollowFolder,
   listFollowFiles,
   logsAfter,
   type FollowFile,
   type FollowFiles,
-} from './continuous-backup-file-names.js';
-import { withFrames } from './frames.js';
-import { beginLog } from './headers.js';
-import { decodeLog, type LogVisitor } from './log-file.js';
-import { searchFollowFiles } from './search-directory-by-time.js';
-import { isAfter, isEpochStart, momentOf, formatMoment, writesWanted, type Until } from './restore-point.js';
+} from './continuous-backup-file-names.ts';
+import { withFrames } from './frames.ts';
+import { beginLog } from './headers.ts';
+import { decodeLog, type LogVisitor } from './log-file.ts';
+import { searchFollowFiles } from './search-directory-by-time.ts';
+import { isAfter, isEpochStart, momentOf, formatMoment, writesWanted, type Until } from './restore-point.ts';
 
 /** A restored state, and the header of the backup file that it is based on. */
 export interface LoadedBackup extends RestoredFile {

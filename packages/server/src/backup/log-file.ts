@@ -3,11 +3,11 @@ import { open, writeFile, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { endOf, formatZxid, sameZxid, type Block, type Zxid } from '@zkl/consensus';
 import { renameFile, nodeDisk } from '@zkl/log-store';
-import { BackupError } from './backup-error.js';
-import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
-import { beginLog, encodeHead, type LogHeader } from './headers.js';
-import { newerLevelIn } from './level-too-new.js';
-import { splitRecords } from './records.js';
+import { BackupError } from './backup-error.ts';
+import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.ts';
+import { beginLog, encodeHead, type LogHeader } from './headers.ts';
+import { newerLevelIn } from './level-too-new.ts';
+import { splitRecords } from './records.ts';
 
 /** Callbacks that receive the contents of a log file, in order. */
 export interface LogVisitor {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseUntil } from './parse-restore-point.js';
+import { parseUntil } from './parse-restore-point.ts';
 
 const timeMs = Date.UTC(2026, 2, 14, 9, 30);
 

@@ -1,7 +1,7 @@
-import { clockProblem, parseZxidOrTime } from '../base/command-line/parse-zxid-or-time.js';
-import type { Until } from './restore-point.js';
-import { ServerError } from '../base/errors/server-error.js';
-import { zxidFromBigint } from '../base/zxid-codec.js';
+import { clockProblem, parseZxidOrTime } from '../base/command-line/parse-zxid-or-time.ts';
+import type { Until } from './restore-point.ts';
+import { ServerError } from '../base/errors/server-error.ts';
+import { zxidFromBigint } from '../base/zxid-codec.ts';
 
 /**
  * Parses `--until` as a time or a zxid. `14:30` is rejected, because it could be a time of day or

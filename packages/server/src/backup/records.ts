@@ -1,6 +1,6 @@
 import { chainFault, endOf, formatZxid, type Block, type Zxid } from '@zkl/consensus';
 import { decodeRecord, recordOf } from '@zkl/log-store';
-import { needsUpgrade } from './backup-error.js';
+import { needsUpgrade } from './backup-error.ts';
 
 /** Encodes blocks as concatenated log records. */
 export function joinRecords(blocks: readonly Block[]): Uint8Array {

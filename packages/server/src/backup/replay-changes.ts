@@ -1,11 +1,11 @@
 import { compareZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { ChangeHistory, ChangeView, type ZnodeStateMachine } from '@zkl/state-machine';
-import { unusable } from './backup-error.js';
-import { readBackupHead } from './backup-file.js';
-import { isFollowFolder, logsAfter, type FollowFiles } from './continuous-backup-file-names.js';
-import { listWhole, replayFrom } from './load-backup.js';
-import { searchFollowFiles } from './search-directory-by-time.js';
-import { momentOf, type Moment, type Until } from './restore-point.js';
+import { unusable } from './backup-error.ts';
+import { readBackupHead } from './backup-file.ts';
+import { isFollowFolder, logsAfter, type FollowFiles } from './continuous-backup-file-names.ts';
+import { listWhole, replayFrom } from './load-backup.ts';
+import { searchFollowFiles } from './search-directory-by-time.ts';
+import { momentOf, type Moment, type Until } from './restore-point.ts';
 
 /**
  * The change history must hold the changes of one block. A block can delete every znode of the

@@ -1,11 +1,11 @@
 import { endOf, minZxid, sameZxid, type Block } from '@zkl/consensus';
-import { BackupError, unusable } from './backup-error.js';
-import { decodeBackup, lastWriteIn, readBackupHead } from './backup-file.js';
-import { logsAfter, type FollowFile, type FollowFiles } from './continuous-backup-file-names.js';
-import { withFrames } from './frames.js';
-import { decodeLog } from './log-file.js';
-import { TimeSearch } from './time-search.js';
-import { formatMoment } from './restore-point.js';
+import { BackupError, unusable } from './backup-error.ts';
+import { decodeBackup, lastWriteIn, readBackupHead } from './backup-file.ts';
+import { logsAfter, type FollowFile, type FollowFiles } from './continuous-backup-file-names.ts';
+import { withFrames } from './frames.ts';
+import { decodeLog } from './log-file.ts';
+import { TimeSearch } from './time-search.ts';
+import { formatMoment } from './restore-point.ts';
 
 /**
  * Searches a directory of `zkl backup follow` for a time. It reads all logs, without applying them,

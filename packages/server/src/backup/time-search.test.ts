@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { MINUTE_MS, TestLog } from '../testing/test-backups.js';
-import { TimeSearch } from './time-search.js';
+import { MINUTE_MS, TestLog } from '../testing/test-backups.ts';
+import { TimeSearch } from './time-search.ts';
 
 const NOW = 10_000;
 const FUTURE = 500_000;

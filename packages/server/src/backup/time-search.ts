@@ -1,6 +1,6 @@
 import { compareZxid, endOf, type Block, type Zxid } from '@zkl/consensus';
-import { unusable } from './backup-error.js';
-import { formatMoment, type Moment } from './restore-point.js';
+import { unusable } from './backup-error.ts';
+import { formatMoment, type Moment } from './restore-point.ts';
 
 /** The ordinary difference between two clocks. */
 const SKEW_MS_MAX = 5_000;

@@ -1,12 +1,12 @@
 import { stat } from 'node:fs/promises';
 import { compareZxid } from '@zkl/consensus';
-import { unreadable, unusable } from './backup-error.js';
-import { backupsIn, decodeBackup, type RestoredFile } from './backup-file.js';
-import { isFollowFolder, logsAfter } from './continuous-backup-file-names.js';
-import { STANDARD_INPUT, withFrames } from './frames.js';
-import type { BackupHead } from './headers.js';
-import { listWhole, replayFrom, requireConfirmed } from './load-backup.js';
-import { momentOf, type Moment } from './restore-point.js';
+import { unreadable, unusable } from './backup-error.ts';
+import { backupsIn, decodeBackup, type RestoredFile } from './backup-file.ts';
+import { isFollowFolder, logsAfter } from './continuous-backup-file-names.ts';
+import { STANDARD_INPUT, withFrames } from './frames.ts';
+import type { BackupHead } from './headers.ts';
+import { listWhole, replayFrom, requireConfirmed } from './load-backup.ts';
+import { momentOf, type Moment } from './restore-point.ts';
 
 /** A range of restorable states: from the state in `head` up to `zxid`. */
 export interface VerifiedRange extends Moment {

@@ -1,7 +1,7 @@
 import { DURATION_BUCKETS_S } from '@zkl/wire';
 import { Histogram, Registry } from '@prometheus-io/client';
 import { expect, it } from 'vitest';
-import { DurationHistogram } from './duration-histogram.js';
+import { DurationHistogram } from './duration-histogram.ts';
 
 it('is written as the histogram of the Prometheus client is', async () => {
   const [ours, theirs] = [new Registry(), new Registry()];

@@ -1,5 +1,5 @@
 import { misplacedArgument } from '@zkl/wire/internal';
-import { ServerError } from './errors/server-error.js';
+import { ServerError } from './errors/server-error.ts';
 
 /** Rejects an argument that would be dropped: see {@link misplacedArgument}. */
 export function checkSetupArguments(usage: string, options: unknown, extra: unknown): void {

@@ -1,16 +1,16 @@
 /** The child's side of a server in a child process. The other is `embedded/child-server.ts`. */
-import { deferred } from '../base/deferred.js';
-import { silentLogger, type Logger } from '../base/logging/logger.js';
-import { forwardingLogger } from '../embedded/child-logs.js';
-import { VIEW_EVERY_MS, type Call, type FromChild, type ToChild } from '../embedded/child-messages.js';
-import { serializeError } from '../embedded/serialized-error.js';
-import { LocalServer } from '../lifecycle/local-server.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import { preloadModules } from './preload-modules.js';
-import { gcAfterBuffers } from './gc-after-buffers.js';
-import { gcAfterDeletes } from './gc-after-deletes.js';
-import { loadTelemetry, type LoadedTelemetry } from './telemetry-module.js';
-import { tuneV8 } from './tune-v8.js';
+import { deferred } from '../base/deferred.ts';
+import { silentLogger, type Logger } from '../base/logging/logger.ts';
+import { forwardingLogger } from '../embedded/child-logs.ts';
+import { VIEW_EVERY_MS, type Call, type FromChild, type ToChild } from '../embedded/child-messages.ts';
+import { serializeError } from '../embedded/serialized-error.ts';
+import { LocalServer } from '../lifecycle/local-server.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import { preloadModules } from './preload-modules.ts';
+import { gcAfterBuffers } from './gc-after-buffers.ts';
+import { gcAfterDeletes } from './gc-after-deletes.ts';
+import { loadTelemetry, type LoadedTelemetry } from './telemetry-module.ts';
+import { tuneV8 } from './tune-v8.ts';
 
 /** Runs a server as the parent process directs. The parent ends this process. */
 export function serveParent(): void {

@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
-import { AccessControl } from '../security/auth/access-control.js';
-import { checkKeySet } from '../security/auth/key-set.js';
-import { WatchedFiles } from '../base/files/watched-files.js';
-import { silentLogger, type Logger } from '../base/logging/logger.js';
-import { printableOptions } from '../options/resolve-options.js';
-import { watchSecrets } from '../peer/connection/peer-security.js';
-import { checkTls } from '../security/tls/check-tls.js';
-import { addOptionFlags, loadOptionsAndWarn, printWarning } from './option-flags.js';
+import { AccessControl } from '../security/auth/access-control.ts';
+import { checkKeySet } from '../security/auth/key-set.ts';
+import { WatchedFiles } from '../base/files/watched-files.ts';
+import { silentLogger, type Logger } from '../base/logging/logger.ts';
+import { printableOptions } from '../options/resolve-options.ts';
+import { watchSecrets } from '../peer/connection/peer-security.ts';
+import { checkTls } from '../security/tls/check-tls.ts';
+import { addOptionFlags, loadOptionsAndWarn, printWarning } from './option-flags.ts';
 
 /**
  * Adds `zkl-server config print` and `config check`, which show and validate the options without

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, expect, it, vi } from 'vitest';
-import { confirmNoRestore } from './confirm-no-restore.js';
+import { confirmNoRestore } from './confirm-no-restore.ts';
 
 afterEach(() => void vi.restoreAllMocks().useRealTimers());
 

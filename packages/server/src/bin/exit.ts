@@ -1,7 +1,7 @@
 import { CommanderError } from 'commander';
-import { escapeControls } from '../base/escape-controls.js';
-import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
-import { toServerError } from '../base/errors/to-server-error.js';
+import { escapeControls } from '../base/escape-controls.ts';
+import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.ts';
+import { toServerError } from '../base/errors/to-server-error.ts';
 
 /**
  * Prints the error to standard error as `zkl-server: CODE: message`, and exits with the exit code

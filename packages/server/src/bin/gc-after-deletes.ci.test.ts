@@ -1,7 +1,7 @@
 import vm from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { silentLogger } from '../base/logging/logger.js';
-import { gcAfterDeletes } from './gc-after-deletes.js';
+import { silentLogger } from '../base/logging/logger.ts';
+import { gcAfterDeletes } from './gc-after-deletes.ts';
 
 test('a collection is requested each time the data shrinks by 32 MiB, without a warning', () => {
   vi.useFakeTimers();

@@ -1,5 +1,5 @@
 import vm from 'node:vm';
-import type { Logger } from '../base/logging/logger.js';
+import type { Logger } from '../base/logging/logger.ts';
 
 /** How far the data must shrink to be worth a collection: the unit in which memory is returned. */
 const SHRINK_BYTES_MIN = 32 * 1024 * 1024;

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { moveDataAside } from '@zkl/log-store';
-import { OldServers } from '../backup/restore/probe-old-servers.js';
-import { serveSources } from '../backup/restore/remote/serve-sources.js';
-import { restoreError } from '../backup/restore/restore-checks.js';
-import { ServerError } from '../base/errors/server-error.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
+import { OldServers } from '../backup/restore/probe-old-servers.ts';
+import { serveSources } from '../backup/restore/remote/serve-sources.ts';
+import { restoreError } from '../backup/restore/restore-checks.ts';
+import { ServerError } from '../base/errors/server-error.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import { addOptionFlags, loadOptionsAndWarn } from './option-flags.ts';
 
 /**
  * Adds the steps of a restore that only the Helm chart runs. They take the server's options, and

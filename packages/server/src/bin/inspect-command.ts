@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { formatZxid, type Zxid } from '@zkl/consensus';
 import { inspectFolder, type FolderInspection, type InspectedSegment, type InspectedSnapshot } from '@zkl/log-store';
-import { isFollowFolder } from '../backup/continuous-backup-file-names.js';
-import { EXIT_CODES, ServerError } from '../base/errors/server-error.js';
-import { formatTable } from './format-table.js';
-import { inspectFollowFolder } from './inspect-continuous-backup.js';
-import { describeMemberList, recordPrinter } from './inspect-records.js';
+import { isFollowFolder } from '../backup/continuous-backup-file-names.ts';
+import { EXIT_CODES, ServerError } from '../base/errors/server-error.ts';
+import { formatTable } from './format-table.ts';
+import { inspectFollowFolder } from './inspect-continuous-backup.ts';
+import { describeMemberList, recordPrinter } from './inspect-records.ts';
 
 /**
  * Adds `zkl-server inspect <directory>`, which prints the contents of a data directory without

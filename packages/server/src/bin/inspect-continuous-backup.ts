@@ -1,12 +1,12 @@
 import { endOf, formatZxid, type Block, type MemberList } from '@zkl/consensus';
-import { readBackupHead } from '../backup/backup-file.js';
-import { listFollowFiles } from '../backup/continuous-backup-file-names.js';
-import { withFrames } from '../backup/frames.js';
-import { beginLog } from '../backup/headers.js';
-import { decodeLog } from '../backup/log-file.js';
-import { newerLevelIn } from '../backup/level-too-new.js';
-import { restoreError } from '../backup/restore/restore-checks.js';
-import { describeMemberList, recordPrinter } from './inspect-records.js';
+import { readBackupHead } from '../backup/backup-file.ts';
+import { listFollowFiles } from '../backup/continuous-backup-file-names.ts';
+import { withFrames } from '../backup/frames.ts';
+import { beginLog } from '../backup/headers.ts';
+import { decodeLog } from '../backup/log-file.ts';
+import { newerLevelIn } from '../backup/level-too-new.ts';
+import { restoreError } from '../backup/restore/restore-checks.ts';
+import { describeMemberList, recordPrinter } from './inspect-records.ts';
 
 /**
  * Implements `zkl-server inspect` for a directory written by `zkl backup follow`: prints the writes

@@ -1,7 +1,7 @@
 import { BlockMaker, sampleMemberList } from '@zkl/consensus/testing';
 import { decodeRecord, encodeRecord } from '@zkl/log-store';
 import { expect, it, vi } from 'vitest';
-import { recordPrinter } from './inspect-records.js';
+import { recordPrinter } from './inspect-records.ts';
 
 it('prints a members block as its member list', () => {
   const members = sampleMemberList(3);

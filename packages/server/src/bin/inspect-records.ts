@@ -1,7 +1,7 @@
 import { formatZxid, type Block, type MemberList, type Zxid } from '@zkl/consensus';
 import type { InspectOptions } from '@zkl/log-store';
 import { decodeCommand, type Command, type DecodedCommand } from '@zkl/state-machine';
-import { escapeControls } from '../base/escape-controls.js';
+import { escapeControls } from '../base/escape-controls.ts';
 
 /**
  * One logged write, as `inspect --records` prints it. Only the size of a value is shown, because

@@ -2,7 +2,7 @@
  * Entry point of the child process of `createServer({ childProcess: true })`. It ties the process
  * to the application before it takes the time to load the server.
  */
-import { enableCompileCache } from '../base/process/compile-cache.js';
+import { enableCompileCache } from '../base/process/compile-cache.ts';
 
 // A terminal, systemd and PM2 signal every process of an application. The application needs its
 // server to release its locks, so it alone decides when the server stops.
@@ -15,5 +15,5 @@ process.on('disconnect', die);
 if (!process.connected) die();
 
 enableCompileCache();
-const { serveParent } = await import('./child.js');
+const { serveParent } = await import('./child.ts');
 serveParent();

@@ -4,7 +4,7 @@
  * error while linking the modules, before any code runs. So this file first checks the version, and
  * only then imports the server.
  */
-import { nodeVersionProblem } from '../base/process/nodejs-version.js';
+import { nodeVersionProblem } from '../base/process/nodejs-version.ts';
 
 // Log rotation sends this signal. Without a listener, Node.js would open its debugger, which gives
 // every local user the keys and the data.
@@ -12,9 +12,9 @@ process.on('SIGUSR1', () => undefined);
 
 const problem = nodeVersionProblem();
 if (problem === undefined) {
-  const { enableCompileCache } = await import('../base/process/compile-cache.js');
+  const { enableCompileCache } = await import('../base/process/compile-cache.ts');
   enableCompileCache();
-  await import('./zkl-server.js');
+  await import('./zkl-server.ts');
 } else {
   console.error(`zkl-server: CONFIGURATION: ${problem}`);
   process.exitCode = 2;

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { expect, it } from 'vitest';
-import { addOptionFlags, commonOptionsHelp } from './option-flags.js';
+import { addOptionFlags, commonOptionsHelp } from './option-flags.ts';
 
 it('the help for the common options lists only flags that exist', () => {
   const listed = [...commonOptionsHelp().matchAll(/^ {2}(--[\w-]+)/gm)].map(([, flag]) => flag);

@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
-import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
-import { describeOptions, variableOf, type OptionDescription } from '../options/describe-options.js';
-import { loadOptions, type LoadedOptions } from '../options/load-options.js';
-import { optionWarnings } from '../options/option-warnings.js';
+import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.ts';
+import { describeOptions, variableOf, type OptionDescription } from '../options/describe-options.ts';
+import { loadOptions, type LoadedOptions } from '../options/load-options.ts';
+import { optionWarnings } from '../options/option-warnings.ts';
 
 const PLACEHOLDERS = {
   integer: '<number>',

@@ -1,11 +1,11 @@
 import { findPathProblem } from '@zkl/wire';
 import type { Command } from 'commander';
-import { ANYONE } from '../security/auth/caller.js';
-import { policyWarnings, explain } from '../security/auth/explain-policy.js';
-import { parsePolicy } from '../security/auth/parse-policy.js';
-import type { Policy } from '../security/auth/policy.js';
-import { ServerError } from '../base/errors/server-error.js';
-import { readTextFileSync } from '../base/files/read-text-file.js';
+import { ANYONE } from '../security/auth/caller.ts';
+import { policyWarnings, explain } from '../security/auth/explain-policy.ts';
+import { parsePolicy } from '../security/auth/parse-policy.ts';
+import type { Policy } from '../security/auth/policy.ts';
+import { ServerError } from '../base/errors/server-error.ts';
+import { readTextFileSync } from '../base/files/read-text-file.ts';
 
 /**
  * Adds `zkl-server policy check` and `policy explain`, which evaluate a policy file without a

@@ -1,7 +1,7 @@
-import { importConsole } from '../api/http/console-route.js';
-import { flushCompileCache } from '../base/process/compile-cache.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import { importJose } from '../security/auth/jwt-verifier.js';
+import { importConsole } from '../api/http/console-route.ts';
+import { flushCompileCache } from '../base/process/compile-cache.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import { importJose } from '../security/auth/jwt-verifier.ts';
 
 /**
  * Imports the optional modules that these options can need, and saves the compile cache. Either

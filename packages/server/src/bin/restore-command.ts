@@ -1,14 +1,14 @@
 import { basename } from 'node:path';
 import { Option, type Command } from 'commander';
-import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
-import { idsOf } from '../options/parse-member-addresses.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import { importZooKeeper, restore, type InteractiveRequest } from '../restore-server.js';
-import { STANDARD_INPUT } from '../backup/frames.js';
-import { findSourceVia } from '../backup/restore/remote/fetch-source.js';
-import type { RestoreReport } from '../backup/restore/restore-types.js';
-import { confirmNoRestore } from './confirm-no-restore.js';
-import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
+import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.ts';
+import { idsOf } from '../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import { importZooKeeper, restore, type InteractiveRequest } from '../restore-server.ts';
+import { STANDARD_INPUT } from '../backup/frames.ts';
+import { findSourceVia } from '../backup/restore/remote/fetch-source.ts';
+import type { RestoreReport } from '../backup/restore/restore-types.ts';
+import { confirmNoRestore } from './confirm-no-restore.ts';
+import { addOptionFlags, loadOptionsAndWarn } from './option-flags.ts';
 
 interface Flags {
   readonly until?: string;

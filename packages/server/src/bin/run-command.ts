@@ -1,17 +1,17 @@
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
-import { DEVELOPMENT_VARIABLE, RESTARTS_AS_EXISTING_VARIABLE } from '../base/process/launcher-variables.js';
-import { createProcessLogger, type ProcessLogger } from '../base/logging/logger.js';
-import { LocalServer } from '../lifecycle/local-server.js';
-import type { LoadedOptions } from '../options/load-options.js';
-import { ZklServer } from '../zkl-server.js';
-import { exitWith } from './exit.js';
-import { preloadModules } from './preload-modules.js';
-import { addOptionFlags, loadProcessOptions } from './option-flags.js';
-import { gcAfterBuffers } from './gc-after-buffers.js';
-import { gcAfterDeletes } from './gc-after-deletes.js';
-import { loadTelemetry } from './telemetry-module.js';
-import { tuneV8 } from './tune-v8.js';
+import { DEVELOPMENT_VARIABLE, RESTARTS_AS_EXISTING_VARIABLE } from '../base/process/launcher-variables.ts';
+import { createProcessLogger, type ProcessLogger } from '../base/logging/logger.ts';
+import { LocalServer } from '../lifecycle/local-server.ts';
+import type { LoadedOptions } from '../options/load-options.ts';
+import { ZklServer } from '../zkl-server.ts';
+import { exitWith } from './exit.ts';
+import { preloadModules } from './preload-modules.ts';
+import { addOptionFlags, loadProcessOptions } from './option-flags.ts';
+import { gcAfterBuffers } from './gc-after-buffers.ts';
+import { gcAfterDeletes } from './gc-after-deletes.ts';
+import { loadTelemetry } from './telemetry-module.ts';
+import { tuneV8 } from './tune-v8.ts';
 
 /** Exit code when a second signal interrupts the graceful shutdown. */
 const EXIT_FORCED = 1;

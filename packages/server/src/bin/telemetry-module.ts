@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
-import { ServerError } from '../base/errors/server-error.js';
-import type { Logger } from '../base/logging/logger.js';
+import { ServerError } from '../base/errors/server-error.ts';
+import type { Logger } from '../base/logging/logger.ts';
 
 /** How long an unreachable OpenTelemetry collector may delay the exit of the process. */
 const SHUTDOWN_MS = 2_000;

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { flagsFor } from './tune-v8.js';
+import { flagsFor } from './tune-v8.ts';
 
 it('gives V8 only flags that it knows', () => {
   const flags = Object.keys(flagsFor(process.versions.v8));

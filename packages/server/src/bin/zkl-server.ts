@@ -6,18 +6,18 @@
  */
 import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { Command } from 'commander';
-import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.js';
-import { requireNode } from '../base/process/require-nodejs.js';
-import { VERSION } from '../base/version.js';
-import { tuneV8 } from './tune-v8.js';
-import { addChartCommands } from './helm-restore-commands.js';
-import { addConfigCommands } from './config-command.js';
-import { addInspectCommand } from './inspect-command.js';
-import { addPolicyCommands } from './policy-command.js';
-import { addImportCommand, addRestoreCommand } from './restore-command.js';
-import { addRunCommand } from './run-command.js';
-import { commonOptionsHelp } from './option-flags.js';
-import { exitWith } from './exit.js';
+import { rewriteCommandHint } from '../base/command-line/rewrite-command-hints.ts';
+import { requireNode } from '../base/process/require-nodejs.ts';
+import { VERSION } from '../base/version.ts';
+import { tuneV8 } from './tune-v8.ts';
+import { addChartCommands } from './helm-restore-commands.ts';
+import { addConfigCommands } from './config-command.ts';
+import { addInspectCommand } from './inspect-command.ts';
+import { addPolicyCommands } from './policy-command.ts';
+import { addImportCommand, addRestoreCommand } from './restore-command.ts';
+import { addRunCommand } from './run-command.ts';
+import { commonOptionsHelp } from './option-flags.ts';
+import { exitWith } from './exit.ts';
 
 const program = new Command('zkl-server')
   .description('The server of zkl, a distributed coordination service.')

@@ -1,12 +1,12 @@
-import { VERSION } from '../base/version.js';
-import { countJobs } from '../metrics/count-jobs.js';
-import { diskSpaceOf } from '../metrics/disk-metrics.js';
-import { ServerMetrics, type MetricsSource } from '../metrics/metrics.js';
-import { mayHaveDiverged } from '../replica/digests/digest-checker.js';
-import { directoryFaultOf } from '../replica/missing-data-files.js';
-import type { Replica } from '../replica/replica.js';
-import type { RunContext } from './server-context.js';
-import type { DataLayers } from './server-layers.js';
+import { VERSION } from '../base/version.ts';
+import { countJobs } from '../metrics/count-jobs.ts';
+import { diskSpaceOf } from '../metrics/disk-metrics.ts';
+import { ServerMetrics, type MetricsSource } from '../metrics/metrics.ts';
+import { mayHaveDiverged } from '../replica/digests/digest-checker.ts';
+import { directoryFaultOf } from '../replica/missing-data-files.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { RunContext } from './server-context.ts';
+import type { DataLayers } from './server-layers.ts';
 
 /** Connects the metrics to the layers that they report on. Undefined when metrics are off. */
 export function composeMetrics(

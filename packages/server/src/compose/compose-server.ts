@@ -2,22 +2,22 @@
  * The files in this directory wire a server together, and hold no rules of their own. Each layer is
  * built from the layers before it: `composeServer` lists them from the bottom up.
  */
-import { serverSpans } from '../api/tracing/server-spans.js';
-import { backupPages } from '../backup/backup-pages.js';
-import { BackupSender } from '../backup/backup-sender.js';
-import { composeApi, type Api } from './compose-api.js';
-import { composeMetrics } from './compose-metrics.js';
-import { composeReplica } from './compose-replica.js';
-import { Coordination } from '../coordination/coordination.js';
-import { LoopStalls } from '../metrics/loop-stalls.js';
-import { EventMetrics } from '../metrics/counters-and-histograms.js';
-import { logSlowWrites } from '../metrics/log-slow-writes.js';
-import { WatchLag } from '../metrics/watch-lag.js';
-import { directoryFaultOf } from '../replica/missing-data-files.js';
-import type { RunContext, ServerContext } from './server-context.js';
-import { clockOf, openStoreOf } from './server-dependencies.js';
-import type { DataLayers } from './server-layers.js';
-import { statusReader } from './server-status.js';
+import { serverSpans } from '../api/tracing/server-spans.ts';
+import { backupPages } from '../backup/backup-pages.ts';
+import { BackupSender } from '../backup/backup-sender.ts';
+import { composeApi, type Api } from './compose-api.ts';
+import { composeMetrics } from './compose-metrics.ts';
+import { composeReplica } from './compose-replica.ts';
+import { Coordination } from '../coordination/coordination.ts';
+import { LoopStalls } from '../metrics/loop-stalls.ts';
+import { EventMetrics } from '../metrics/counters-and-histograms.ts';
+import { logSlowWrites } from '../metrics/log-slow-writes.ts';
+import { WatchLag } from '../metrics/watch-lag.ts';
+import { directoryFaultOf } from '../replica/missing-data-files.ts';
+import type { RunContext, ServerContext } from './server-context.ts';
+import { clockOf, openStoreOf } from './server-dependencies.ts';
+import type { DataLayers } from './server-layers.ts';
+import { statusReader } from './server-status.ts';
 
 /** All layers of a server, connected but not started. */
 export interface ServerParts extends DataLayers, Pick<RunContext, 'logStore' | 'measures'> {

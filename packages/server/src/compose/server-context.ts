@@ -1,18 +1,18 @@
 import type { LogStore } from '@zkl/consensus';
-import type { Logger } from '../base/logging/logger.js';
-import type { ReloadState } from '../base/files/watched-files.js';
-import type { Owners } from '../coordination/client-limits/per-owner-accounting.js';
-import type { LoopStalls } from '../metrics/loop-stalls.js';
-import type { EventMetrics } from '../metrics/counters-and-histograms.js';
-import type { MemberAddress } from '../options/parse-member-addresses.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import type { PeerSecurity } from '../peer/connection/peer-security.js';
-import type { StateMemory } from '../replica/digests/digest-checker.js';
-import type { AnnouncementMemory } from '../replica/members/own-membership.js';
-import type { ResyncOptions } from '../replica/resync.js';
-import type { AccessControl } from '../security/auth/access-control.js';
-import type { TlsStatus } from '../security/tls/tls-status.js';
-import type { ServerDependencies } from './server-dependencies.js';
+import type { Logger } from '../base/logging/logger.ts';
+import type { ReloadState } from '../base/files/watched-files.ts';
+import type { Owners } from '../coordination/client-limits/per-owner-accounting.ts';
+import type { LoopStalls } from '../metrics/loop-stalls.ts';
+import type { EventMetrics } from '../metrics/counters-and-histograms.ts';
+import type { MemberAddress } from '../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import type { PeerSecurity } from '../peer/connection/peer-security.ts';
+import type { StateMemory } from '../replica/digests/digest-checker.ts';
+import type { AnnouncementMemory } from '../replica/members/own-membership.ts';
+import type { ResyncOptions } from '../replica/resync.ts';
+import type { AccessControl } from '../security/auth/access-control.ts';
+import type { TlsStatus } from '../security/tls/tls-status.ts';
+import type { ServerDependencies } from './server-dependencies.ts';
 
 /** What a `ZklServer` provides to its layers. All of it survives a resync, which rebuilds them. */
 export interface ServerContext {

@@ -3,18 +3,18 @@ import { systemClock, type Clock, type LogStore, type ServerId, type StateMachin
 import { openDataFolder, readServerId } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
-import type { DigestCheckerDependencies } from '../replica/digests/digest-checker.js';
-import type { AdminSource } from '../api/admin/admin-port.js';
-import type { RpcCalls } from '../api/rpc/rpc-call-dispatch.js';
-import type { ZooKeeperModule } from '../api/zookeeper/zookeeper-port.js';
-import type { Logger } from '../base/logging/logger.js';
-import type { MemberAddress, Members } from '../options/parse-member-addresses.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import type { PeerAddress } from '../peer/connection/dial.js';
-import { memberLookup } from '../peer/connection/member-lookup.js';
-import type { TcpPeerTransportOptions } from '../peer/transport-options.js';
-import type { SharedPortOptions } from '../api/port/shared-port.js';
-import type { ServerBounds } from '../coordination/internal-tuning-limits.js';
+import type { DigestCheckerDependencies } from '../replica/digests/digest-checker.ts';
+import type { AdminSource } from '../api/admin/admin-port.ts';
+import type { RpcCalls } from '../api/rpc/rpc-call-dispatch.ts';
+import type { ZooKeeperModule } from '../api/zookeeper/zookeeper-port.ts';
+import type { Logger } from '../base/logging/logger.ts';
+import type { MemberAddress, Members } from '../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import type { PeerAddress } from '../peer/connection/dial.ts';
+import { memberLookup } from '../peer/connection/member-lookup.ts';
+import type { TcpPeerTransportOptions } from '../peer/transport-options.ts';
+import type { SharedPortOptions } from '../api/port/shared-port.ts';
+import type { ServerBounds } from '../coordination/internal-tuning-limits.ts';
 
 type WitnessUse = DigestCheckerDependencies['witness'];
 

@@ -1,11 +1,11 @@
 import { create } from '@bufbuild/protobuf';
 import { DiagnosticsSchema, type Diagnostics, type Refusal } from '@zkl/protocol';
-import { LatestResult } from '../base/cached-computation.js';
-import { diskSpaceOf } from '../metrics/disk-metrics.js';
-import { mayHaveDiverged } from '../replica/digests/digest-checker.js';
-import { directoryFaultOf } from '../replica/missing-data-files.js';
-import type { RunContext } from './server-context.js';
-import type { DataLayers } from './server-layers.js';
+import { LatestResult } from '../base/cached-computation.ts';
+import { diskSpaceOf } from '../metrics/disk-metrics.ts';
+import { mayHaveDiverged } from '../replica/digests/digest-checker.ts';
+import { directoryFaultOf } from '../replica/missing-data-files.ts';
+import type { RunContext } from './server-context.ts';
+import type { DataLayers } from './server-layers.ts';
 
 /** Well below the time for which another server waits for this one's report. */
 const DISK_WAIT_MS = 50;

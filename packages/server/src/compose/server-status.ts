@@ -1,10 +1,10 @@
-import { whyNotReady } from '../api/admin/readiness.js';
-import type { ServerStatus } from '../api/services/cluster-service.js';
-import { VERSION } from '../base/version.js';
-import type { Coordination } from '../coordination/coordination.js';
-import type { Replica } from '../replica/replica.js';
-import { AclExposure } from '../security/auth/acl-exposure.js';
-import type { ServerContext } from './server-context.js';
+import { whyNotReady } from '../api/admin/readiness.ts';
+import type { ServerStatus } from '../api/services/cluster-service.ts';
+import { VERSION } from '../base/version.ts';
+import type { Coordination } from '../coordination/coordination.ts';
+import type { Replica } from '../replica/replica.ts';
+import { AclExposure } from '../security/auth/acl-exposure.ts';
+import type { ServerContext } from './server-context.ts';
 
 /** Returns a function that collects the server's current status from all layers. */
 export function statusReader(context: ServerContext, replica: Replica, coordination: Coordination): () => ServerStatus {

@@ -1,10 +1,10 @@
 import type { NodeLimits } from '@zkl/consensus';
 import type { FrontEndLimits } from '@zkl/zookeeper';
-import type { PeerLimits } from '../peer/peer-limits.js';
-import type { IdentityDelays } from '../replica/identity/mismatch-delays.js';
-import type { WriteWindowLimits } from './request/write-window.js';
-import type { StreamLimits } from './stream/stream-limits.js';
-import type { DeliveryLimits } from './watch/delivery-queue.js';
+import type { PeerLimits } from '../peer/peer-limits.ts';
+import type { IdentityDelays } from '../replica/identity/mismatch-delays.ts';
+import type { WriteWindowLimits } from './request/write-window.ts';
+import type { StreamLimits } from './stream/stream-limits.ts';
+import type { DeliveryLimits } from './watch/delivery-queue.ts';
 
 /**
  * Internal queue limits and delays that have no option. Only tests and the simulator change them.

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { silentLogger, type Logger } from '../base/logging/logger.js';
-import { OptionError } from '../options/option-error.js';
-import { forwardingLogger, UNSENT_LINES_MAX, writeLine } from './child-logs.js';
+import { silentLogger, type Logger } from '../base/logging/logger.ts';
+import { OptionError } from '../options/option-error.ts';
+import { forwardingLogger, UNSENT_LINES_MAX, writeLine } from './child-logs.ts';
 
 it('passes on bindings, the level of the audit log, errors, and fields that cannot be cloned', () => {
   const [warn, child] = [vi.fn<Logger['warn']>(), vi.fn((): Logger => target)];

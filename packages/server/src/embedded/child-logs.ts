@@ -1,5 +1,5 @@
-import type { LogFields, Logger } from '../base/logging/logger.js';
-import { deserializeError, sendable, serializeError, type SerializedError } from './serialized-error.js';
+import type { LogFields, Logger } from '../base/logging/logger.ts';
+import { deserializeError, sendable, serializeError, type SerializedError } from './serialized-error.ts';
 
 /** Bounds the child's memory while the application is blocked and reads nothing. */
 export const UNSENT_LINES_MAX = 10_000;

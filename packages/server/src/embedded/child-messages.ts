@@ -1,9 +1,9 @@
-import type { ServerStatus } from '../api/services/cluster-service.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import type { ResyncOptions } from '../replica/resync.js';
-import type { LogLine } from './child-logs.js';
-import type { SerializedError } from './serialized-error.js';
-import type { ServerBackend } from './server-backend.js';
+import type { ServerStatus } from '../api/services/cluster-service.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import type { ResyncOptions } from '../replica/resync.ts';
+import type { LogLine } from './child-logs.ts';
+import type { SerializedError } from './serialized-error.ts';
+import type { ServerBackend } from './server-backend.ts';
 
 /** How often the child sends its `View`. */
 export const VIEW_EVERY_MS = 100;

@@ -1,19 +1,19 @@
 import type { ChildProcess } from 'node:child_process';
-import { STOPPING } from '../api/admin/readiness.js';
-import type { ServerStatus } from '../api/services/cluster-service.js';
-import { deferred, type Deferred } from '../base/deferred.js';
-import { silentLogger, type Logger } from '../base/logging/logger.js';
-import { ServerError } from '../base/errors/server-error.js';
-import { toServerError } from '../base/errors/to-server-error.js';
-import type { MemberAddress, Members } from '../options/parse-member-addresses.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import { LeaveError } from '../replica/leave-cluster.js';
-import type { ResyncOptions } from '../replica/resync.js';
-import { writeLine } from './child-logs.js';
-import { VIEW_EVERY_MS, type Call, type FromChild, type ToChild, type View } from './child-messages.js';
-import { deserializeError } from './serialized-error.js';
-import type { ServerBackend } from './server-backend.js';
-import { cannotSpawn, spawnChild } from './spawn-child.js';
+import { STOPPING } from '../api/admin/readiness.ts';
+import type { ServerStatus } from '../api/services/cluster-service.ts';
+import { deferred, type Deferred } from '../base/deferred.ts';
+import { silentLogger, type Logger } from '../base/logging/logger.ts';
+import { ServerError } from '../base/errors/server-error.ts';
+import { toServerError } from '../base/errors/to-server-error.ts';
+import type { MemberAddress, Members } from '../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import { LeaveError } from '../replica/leave-cluster.ts';
+import type { ResyncOptions } from '../replica/resync.ts';
+import { writeLine } from './child-logs.ts';
+import { VIEW_EVERY_MS, type Call, type FromChild, type ToChild, type View } from './child-messages.ts';
+import { deserializeError } from './serialized-error.ts';
+import type { ServerBackend } from './server-backend.ts';
+import { cannotSpawn, spawnChild } from './spawn-child.ts';
 
 /** A child that is silent for this long is reported as not serving. */
 const SILENT_MS_MAX = 2_000;

@@ -1,8 +1,8 @@
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
-import { ServerError } from '../base/errors/server-error.js';
-import { formatAddress, type MemberAddress, type Members } from '../options/parse-member-addresses.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import { autoAuthorityOf } from '../security/tls/auto-certificates.js';
+import { ServerError } from '../base/errors/server-error.ts';
+import { formatAddress, type MemberAddress, type Members } from '../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import { autoAuthorityOf } from '../security/tls/auto-certificates.ts';
 import type { Drain } from '@zkl/client-sdk/internal';
 
 /** Options of `ZklServer.client`: those of `createClient`, without the endpoints. */

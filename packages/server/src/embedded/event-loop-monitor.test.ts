@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '../base/logging/logger.js';
-import { monitorHost } from './event-loop-monitor.js';
+import { silentLogger } from '../base/logging/logger.ts';
+import { monitorHost } from './event-loop-monitor.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {

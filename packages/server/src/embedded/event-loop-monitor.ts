@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { Logger } from '../base/logging/logger.js';
+import type { Logger } from '../base/logging/logger.ts';
 
 const TICK_MS = 100;
 /** The default election timeout: a longer pause costs a leader its leadership. */

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
-import { ServerError, type ServerErrorCode } from '../base/errors/server-error.js';
-import { OptionError, type OptionProblem } from '../options/option-error.js';
-import { LeaveError } from '../replica/leave-cluster.js';
+import { ServerError, type ServerErrorCode } from '../base/errors/server-error.ts';
+import { OptionError, type OptionProblem } from '../options/option-error.ts';
+import { LeaveError } from '../replica/leave-cluster.ts';
 
 /** Ends a chain of causes that is circular. */
 const CAUSES_MAX = 8;

@@ -4,11 +4,11 @@
  * application's event loop, thread pool and heap from delaying the cluster. A worker thread would
  * not do, because it shares the thread pool that writes the log.
  */
-import type { ServerStatus } from '../api/services/cluster-service.js';
-import type { ServerError } from '../base/errors/server-error.js';
-import type { MemberAddress, Members } from '../options/parse-member-addresses.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import type { ResyncOptions } from '../replica/resync.js';
+import type { ServerStatus } from '../api/services/cluster-service.ts';
+import type { ServerError } from '../base/errors/server-error.ts';
+import type { MemberAddress, Members } from '../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import type { ResyncOptions } from '../replica/resync.ts';
 
 /** A started server. `ZklServer` documents the members that it shares. */
 export interface ServerBackend {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { inheritedFlags } from './spawn-child.js';
+import { inheritedFlags } from './spawn-child.ts';
 
 it("gives the child the flags for TLS, DNS and Yarn's resolver, and no others", () => {
   const nodeOptions = '--require "/my app/.pnp.cjs" --require ./tracing.js --use-openssl-ca --max-old-space-size=64';

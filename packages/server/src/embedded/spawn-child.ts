@@ -1,8 +1,8 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { ServerError } from '../base/errors/server-error.js';
-import { SERVER_NODE_FLAGS } from '../base/process/nodejs-flags.js';
-import { childProgram, packageName } from './child-program.js';
+import { ServerError } from '../base/errors/server-error.ts';
+import { SERVER_NODE_FLAGS } from '../base/process/nodejs-flags.ts';
+import { childProgram, packageName } from './child-program.ts';
 
 /** Flags of Node.js that set a policy for TLS or DNS, or that are needed to find packages. */
 const SWITCH =

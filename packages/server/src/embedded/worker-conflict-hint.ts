@@ -1,5 +1,5 @@
 import cluster from 'node:cluster';
-import { ServerError } from '../base/errors/server-error.js';
+import { ServerError } from '../base/errors/server-error.ts';
 
 /**
  * Replaces the advice of an error that a second worker gets. The usual advice, another port or

@@ -1,10 +1,10 @@
 import { compareZxid, formatZxid, ZXID_ZERO, type NodeStatus } from '@zkl/consensus';
-import { servesConsole } from '../api/http/console-route.js';
-import { VERSION } from '../base/version.js';
-import { ownUrl } from '../embedded/embedded-clients.js';
-import { formatAddress, isLoopback, type Members } from '../options/parse-member-addresses.js';
-import { autoAuthorityOf } from '../security/tls/auto-certificates.js';
-import type { ServerContext } from '../compose/server-context.js';
+import { servesConsole } from '../api/http/console-route.ts';
+import { VERSION } from '../base/version.ts';
+import { ownUrl } from '../embedded/embedded-clients.ts';
+import { formatAddress, isLoopback, type Members } from '../options/parse-member-addresses.ts';
+import { autoAuthorityOf } from '../security/tls/auto-certificates.ts';
+import type { ServerContext } from '../compose/server-context.ts';
 
 /**
  * Warns if the host name resolves to loopback, where peers cannot connect. Debian maps a

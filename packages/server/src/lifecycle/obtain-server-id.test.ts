@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { silentLogger } from '../base/logging/logger.js';
-import { obtainServerId } from './obtain-server-id.js';
-import { formatAddress } from '../options/parse-member-addresses.js';
-import { resolveOptions } from '../options/resolve-options.js';
-import type { MemberReply } from '../peer/messages/member-request.js';
-import type { ServerDependencies } from '../compose/server-dependencies.js';
-import { RecordedEvents, TestCluster } from '../testing/peer-cluster.js';
+import { silentLogger } from '../base/logging/logger.ts';
+import { obtainServerId } from './obtain-server-id.ts';
+import { formatAddress } from '../options/parse-member-addresses.ts';
+import { resolveOptions } from '../options/resolve-options.ts';
+import type { MemberReply } from '../peer/messages/member-request.ts';
+import type { ServerDependencies } from '../compose/server-dependencies.ts';
+import { RecordedEvents, TestCluster } from '../testing/peer-cluster.ts';
 
 const peerSecret = 'the secret of all servers';
 

@@ -1,26 +1,26 @@
 import type { ServerId } from '@zkl/consensus';
 import { LEVEL_MAX } from '@zkl/wire';
-import type { HttpResponse } from '../api/http/http-types.js';
-import { AdminPort } from '../api/admin/admin-port.js';
-import { listenSharedPort, type SharedPort } from '../api/port/shared-port.js';
-import { waitForAddress } from '../api/port/wait-for-address.js';
-import { silentLogger, type Logger } from '../base/logging/logger.js';
-import { ServerError } from '../base/errors/server-error.js';
-import { toServerError } from '../base/errors/to-server-error.js';
-import { VERSION } from '../base/version.js';
-import { WatchedFiles } from '../base/files/watched-files.js';
-import { formatAddress, parseAddress } from '../options/parse-member-addresses.js';
-import { valueBytesPossible } from '../options/message-sizes.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import { EMPTY_HANDSHAKE_HOOKS } from '../peer/connection/empty-handshake-hooks.js';
-import type { HandshakeHooks } from '../peer/connection/handshake.js';
-import { NO_LEADER } from '../peer/messages/member-request.js';
-import { peerSecurityOf } from '../peer/connection/peer-security.js';
-import { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
-import { protectionsOf } from '../replica/members/security-downgrade-guard.js';
-import { AccessControl } from '../security/auth/access-control.js';
-import { ServerTls } from '../security/tls/server-tls.js';
-import { storedServerIdOf, transportOptionsOf, type ServerDependencies } from '../compose/server-dependencies.js';
+import type { HttpResponse } from '../api/http/http-types.ts';
+import { AdminPort } from '../api/admin/admin-port.ts';
+import { listenSharedPort, type SharedPort } from '../api/port/shared-port.ts';
+import { waitForAddress } from '../api/port/wait-for-address.ts';
+import { silentLogger, type Logger } from '../base/logging/logger.ts';
+import { ServerError } from '../base/errors/server-error.ts';
+import { toServerError } from '../base/errors/to-server-error.ts';
+import { VERSION } from '../base/version.ts';
+import { WatchedFiles } from '../base/files/watched-files.ts';
+import { formatAddress, parseAddress } from '../options/parse-member-addresses.ts';
+import { valueBytesPossible } from '../options/message-sizes.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import { EMPTY_HANDSHAKE_HOOKS } from '../peer/connection/empty-handshake-hooks.ts';
+import type { HandshakeHooks } from '../peer/connection/handshake.ts';
+import { NO_LEADER } from '../peer/messages/member-request.ts';
+import { peerSecurityOf } from '../peer/connection/peer-security.ts';
+import { TcpPeerTransport } from '../peer/tcp-peer-transport.ts';
+import { protectionsOf } from '../replica/members/security-downgrade-guard.ts';
+import { AccessControl } from '../security/auth/access-control.ts';
+import { ServerTls } from '../security/tls/server-tls.ts';
+import { storedServerIdOf, transportOptionsOf, type ServerDependencies } from '../compose/server-dependencies.ts';
 
 /**
  * How long `createServer` tries to join. A process keeps trying, since nothing would restart it.

@@ -1,12 +1,12 @@
 import { LEADERSHIP_TRANSFER, type NodeStatus } from '@zkl/consensus';
-import type { ResyncOptions } from '../replica/resync.js';
-import { composeServer, type ServerParts } from '../compose/compose-server.js';
-import { ServerError } from '../base/errors/server-error.js';
-import { Conditions } from '../metrics/log-health-warnings.js';
-import { formatAddress } from '../options/parse-member-addresses.js';
-import { isMisconfiguration } from '../peer/peer-error.js';
-import type { Replica } from '../replica/replica.js';
-import type { ServerContext } from '../compose/server-context.js';
+import type { ResyncOptions } from '../replica/resync.ts';
+import { composeServer, type ServerParts } from '../compose/compose-server.ts';
+import { ServerError } from '../base/errors/server-error.ts';
+import { Conditions } from '../metrics/log-health-warnings.ts';
+import { formatAddress } from '../options/parse-member-addresses.ts';
+import { isMisconfiguration } from '../peer/peer-error.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { ServerContext } from '../compose/server-context.ts';
 
 /** How to stop a run. */
 export interface RunEnd {

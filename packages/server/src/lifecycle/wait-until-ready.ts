@@ -1,5 +1,5 @@
-import { deferred } from '../base/deferred.js';
-import type { Logger } from '../base/logging/logger.js';
+import { deferred } from '../base/deferred.ts';
+import type { Logger } from '../base/logging/logger.ts';
 
 /** Readiness usually follows within a few disk writes, so the first checks are the closest. */
 const CHECK_MS_MIN = 2;

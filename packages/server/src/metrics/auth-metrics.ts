@@ -1,7 +1,7 @@
 import type { Registry } from '@prometheus-io/client';
-import type { PolicyStatus } from '../security/auth/policy-status.js';
-import type { RefusalCount } from '../security/auth/denied-call-tracker.js';
-import { addLabelledMetric, addMetric } from './add-metric.js';
+import type { PolicyStatus } from '../security/auth/policy-status.ts';
+import type { RefusalCount } from '../security/auth/denied-call-tracker.ts';
+import { addLabelledMetric, addMetric } from './add-metric.ts';
 
 /** The state from which the authorization metrics are read. */
 export interface AuthMetricsSource {

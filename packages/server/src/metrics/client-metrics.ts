@@ -1,5 +1,5 @@
 import { Counter, Gauge, type Registry } from '@prometheus-io/client';
-import type { OwnerUsage } from '../coordination/inspect/owner-usage.js';
+import type { OwnerUsage } from '../coordination/inspect/owner-usage.ts';
 
 /** Clients choose their addresses, so the number of labels must not depend on them. */
 const OWNERS_MAX = 10;

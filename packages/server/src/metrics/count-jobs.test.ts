@@ -1,6 +1,6 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { expect, it } from 'vitest';
-import { countJobs } from './count-jobs.js';
+import { countJobs } from './count-jobs.ts';
 
 it('has no count on a server that is elected while it loads a snapshot', async () => {
   const state = new ZnodeStateMachine();

@@ -6,8 +6,8 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Client, JobProblem, MultiReadItem, Stat as ClientStat } from '@zkl/client-sdk';
 import type { Stat, ZnodeStateMachine } from '@zkl/state-machine';
-import { isDiscardedRead } from '../base/errors/snapshot-still-loading.js';
-import { statToProto } from '../coordination/watch/stat-codec.js';
+import { isDiscardedRead } from '../base/errors/snapshot-still-loading.ts';
+import { statToProto } from '../coordination/watch/stat-codec.ts';
 
 /** How long a count blocks the event loop at once. Its last step may exceed that. */
 const SLICE_MS = 5;

@@ -1,9 +1,9 @@
 import type { Registry } from '@prometheus-io/client';
-import type { ConnectionRefusal } from '../api/port/shared-port.js';
-import type { Propose } from '../coordination/session/stepwise-session-close.js';
-import { DurationHistogram } from '../base/duration-histogram.js';
-import { OperationCounts } from '../coordination/stream/operation-counts.js';
-import { addLabelledMetric } from './add-metric.js';
+import type { ConnectionRefusal } from '../api/port/shared-port.ts';
+import type { Propose } from '../coordination/session/stepwise-session-close.ts';
+import { DurationHistogram } from '../base/duration-histogram.ts';
+import { OperationCounts } from '../coordination/stream/operation-counts.ts';
+import { addLabelledMetric } from './add-metric.ts';
 
 /**
  * The counters and histograms that are updated as events happen. All other metrics are computed at

@@ -1,7 +1,7 @@
 import { Registry } from '@prometheus-io/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../base/deferred.js';
-import { addDiskMetrics, toDiskSpace, type DiskSpace } from './disk-metrics.js';
+import { deferred } from '../base/deferred.ts';
+import { addDiskMetrics, toDiskSpace, type DiskSpace } from './disk-metrics.ts';
 
 it('leaves out a disk that hangs, asks it once, and goes on when it answers', async () => {
   vi.useFakeTimers();

@@ -1,8 +1,8 @@
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import type { Registry } from '@prometheus-io/client';
-import { LatestResult } from '../base/cached-computation.js';
-import { addMetric } from './add-metric.js';
+import { LatestResult } from '../base/cached-computation.ts';
+import { addMetric } from './add-metric.ts';
 
 /** The free space and the total size of a file system. */
 export interface DiskSpace {

@@ -1,7 +1,7 @@
 import { Registry } from '@prometheus-io/client';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { NO_JOBS, type JobCounts } from './count-jobs.js';
-import { JobMetrics } from './job-metrics.js';
+import { NO_JOBS, type JobCounts } from './count-jobs.ts';
+import { JobMetrics } from './job-metrics.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,6 +1,6 @@
 import type { Registry } from '@prometheus-io/client';
-import type { JobCounts } from './count-jobs.js';
-import { addLabelledMetric, addMetric } from './add-metric.js';
+import type { JobCounts } from './count-jobs.ts';
+import { addLabelledMetric, addMetric } from './add-metric.ts';
 
 /** How long a scrape waits for a count. Prometheus gives up on the whole scrape after 10 s. */
 const WAIT_MS = 2_000;

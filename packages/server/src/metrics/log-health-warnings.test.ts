@@ -1,7 +1,7 @@
 import type { SoftQuotaExcess } from '@zkl/state-machine';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Conditions } from './log-health-warnings.js';
-import type { LogFields, Logger } from '../base/logging/logger.js';
+import { Conditions } from './log-health-warnings.ts';
+import type { LogFields, Logger } from '../base/logging/logger.ts';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());

@@ -1,9 +1,9 @@
 import type { NodeStatus } from '@zkl/consensus';
 import type { SoftQuotaExcess } from '@zkl/state-machine';
-import type { ConnectionRefusal } from '../api/port/shared-port.js';
-import { shownPath } from '../base/errors/request-failure.js';
-import type { Logger } from '../base/logging/logger.js';
-import { diskFailureOf, type DiskStatus } from '../replica/disk-failure.js';
+import type { ConnectionRefusal } from '../api/port/shared-port.ts';
+import { shownPath } from '../base/errors/request-failure.ts';
+import type { Logger } from '../base/logging/logger.ts';
+import { diskFailureOf, type DiskStatus } from '../replica/disk-failure.ts';
 
 /**
  * A nearly full disk alternates between full and not full. To avoid flooding the log, it is

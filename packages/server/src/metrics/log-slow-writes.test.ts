@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLogger, type LogFields } from '../base/logging/logger.js';
-import { logSlowWrites } from './log-slow-writes.js';
+import { silentLogger, type LogFields } from '../base/logging/logger.ts';
+import { logSlowWrites } from './log-slow-writes.ts';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());

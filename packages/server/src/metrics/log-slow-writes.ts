@@ -1,5 +1,5 @@
 import type { LogStore } from '@zkl/consensus';
-import type { Logger } from '../base/logging/logger.js';
+import type { Logger } from '../base/logging/logger.ts';
 
 const CHECK_MS = 1_000;
 /** A write that is pending for this long is logged. A healthy disk stalls for less. */

@@ -1,6 +1,6 @@
 import { systemClock } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { LoopStalls } from './loop-stalls.js';
+import { LoopStalls } from './loop-stalls.ts';
 
 function observe(timers: number): { stalls: LoopStalls; tickAfter: (ms: number) => number } {
   const callbacks: (() => void)[] = [];

@@ -1,9 +1,9 @@
 import type * as PerfHooks from 'node:perf_hooks';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { idleMetrics } from '../testing/reference/idle-metrics.js';
-import { EventMetrics } from './counters-and-histograms.js';
-import { ServerMetrics } from './metrics.js';
+import { idleMetrics } from '../testing/reference/idle-metrics.ts';
+import { EventMetrics } from './counters-and-histograms.ts';
+import { ServerMetrics } from './metrics.ts';
 
 vi.mock('node:perf_hooks', async (original) => {
   const hooks = await original<typeof PerfHooks>();

@@ -1,6 +1,6 @@
 import { DURATION_BUCKETS_S, quietly, type TelemetryAttributes, type TelemetryMeter } from '@zkl/wire';
 import { Counter, Gauge, type Registry } from '@prometheus-io/client';
-import type { DurationHistogram } from '../base/duration-histogram.js';
+import type { DurationHistogram } from '../base/duration-histogram.ts';
 
 /**
  * Exports all Prometheus metrics through an OpenTelemetry meter. Names and labels are unchanged, so

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Owner } from '../coordination/client-limits/per-owner-accounting.js';
-import type { Watcher } from '../coordination/watch/watcher.js';
-import { WatchLag } from './watch-lag.js';
+import type { Owner } from '../coordination/client-limits/per-owner-accounting.ts';
+import type { Watcher } from '../coordination/watch/watcher.ts';
+import { WatchLag } from './watch-lag.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance', 'Date'] }));
 afterEach(() => void vi.useRealTimers());

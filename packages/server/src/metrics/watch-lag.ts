@@ -1,6 +1,6 @@
 import { ChangeView, type ChangeHistory } from '@zkl/state-machine';
-import type { Owner } from '../coordination/client-limits/per-owner-accounting.js';
-import type { Watcher } from '../coordination/watch/watcher.js';
+import type { Owner } from '../coordination/client-limits/per-owner-accounting.ts';
+import type { Watcher } from '../coordination/watch/watcher.ts';
 
 /** Events lag if the oldest has waited this long. */
 const LAG_MS_MIN = 1_000;

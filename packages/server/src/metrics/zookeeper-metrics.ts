@@ -1,6 +1,6 @@
 import type { FrontEndStats } from '@zkl/zookeeper';
 import type { Registry } from '@prometheus-io/client';
-import { addLabelledMetric, addMetric } from './add-metric.js';
+import { addLabelledMetric, addMetric } from './add-metric.ts';
 
 const FIGURES = [
   ['connections', 'connections', 'Open connections of ZooKeeper clients.'],

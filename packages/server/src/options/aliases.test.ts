@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { afterAll, describe, expect, it } from 'vitest';
-import { addOptionFlags, loadProcessOptions } from '../bin/option-flags.js';
-import { loadOptions, type LoadedOptions } from './load-options.js';
-import { resolveOptions } from './resolve-options.js';
+import { addOptionFlags, loadProcessOptions } from '../bin/option-flags.ts';
+import { loadOptions, type LoadedOptions } from './load-options.ts';
+import { resolveOptions } from './resolve-options.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'zkl-aliases-'));
 const file = join(directory, 'zkl.yaml');

@@ -1,4 +1,4 @@
-import { OptionError } from './option-error.js';
+import { OptionError } from './option-error.ts';
 
 /**
  * Top-level options that have two names. Maps the documented name to the key in the resolved

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { cgroupMemoryBytes } from './cgroup-memory.js';
+import { cgroupMemoryBytes } from './cgroup-memory.ts';
 
 it.each<[string, string, Record<string, number | 'max'>, number]>([
   ['a parent', '0::/a/b', { 'a/memory.max': 500, 'a/b/memory.max': 'max', 'c/memory.max': 1 }, 500],

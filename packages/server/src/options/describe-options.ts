@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { resolvedKey } from './aliases.js';
-import { optionsSchema } from './define-options.js';
-import { optionMeta, type OptionKind } from './option-kinds.js';
+import { resolvedKey } from './aliases.ts';
+import { optionsSchema } from './define-options.ts';
+import { optionMeta, type OptionKind } from './option-kinds.ts';
 
 /** Describes one option for the help text, the reference page and error messages. */
 export interface OptionDescription {

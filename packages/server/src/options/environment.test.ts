@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { describeOptions } from './describe-options.js';
-import { optionVariable } from './environment.js';
-import { loadOptions, type LoadedOptions } from './load-options.js';
+import { describeOptions } from './describe-options.ts';
+import { optionVariable } from './environment.ts';
+import { loadOptions, type LoadedOptions } from './load-options.ts';
 
 type Values = Record<string, string>;
 

@@ -1,8 +1,8 @@
-import { RESTARTS_AS_EXISTING_VARIABLE } from '../base/process/launcher-variables.js';
-import { describeOptions, variableOf, type OptionDescription } from './describe-options.js';
-import { hasFiles } from './path-content-and-identity.js';
-import { OptionError, type OptionProblem } from './option-error.js';
-import { similarName } from './similar-name.js';
+import { RESTARTS_AS_EXISTING_VARIABLE } from '../base/process/launcher-variables.ts';
+import { describeOptions, variableOf, type OptionDescription } from './describe-options.ts';
+import { hasFiles } from './path-content-and-identity.ts';
+import { OptionError, type OptionProblem } from './option-error.ts';
+import { similarName } from './similar-name.ts';
 
 /** Environment variables, as in `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;

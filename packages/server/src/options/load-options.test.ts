@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { resolvedKey } from './aliases.js';
-import { describeOptions } from './describe-options.js';
-import { loadOptions } from './load-options.js';
+import { resolvedKey } from './aliases.ts';
+import { describeOptions } from './describe-options.ts';
+import { loadOptions } from './load-options.ts';
 
 let folder = '';
 beforeAll(() => {

@@ -1,11 +1,11 @@
-import { checkAliases, resolvedKey } from './aliases.js';
-import type { ServerOptionsInput } from './define-options.js';
-import { describeOptions, variableOf } from './describe-options.js';
-import { checkVariables, optionVariable, pathVariable, POLICY_VARIABLE, type Environment } from './environment.js';
-import { OptionError } from './option-error.js';
-import { fromText } from './option-text.js';
-import { readOptionsFile } from './options-file.js';
-import { resolveOptions, type OptionOrigins, type ServerOptions } from './resolve-options.js';
+import { checkAliases, resolvedKey } from './aliases.ts';
+import type { ServerOptionsInput } from './define-options.ts';
+import { describeOptions, variableOf } from './describe-options.ts';
+import { checkVariables, optionVariable, pathVariable, POLICY_VARIABLE, type Environment } from './environment.ts';
+import { OptionError } from './option-error.ts';
+import { fromText } from './option-text.ts';
+import { readOptionsFile } from './options-file.ts';
+import { resolveOptions, type OptionOrigins, type ServerOptions } from './resolve-options.ts';
 
 /**
  * The sources of options. A flag overrides an environment variable, which overrides the file, which

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
 import { expect, expectTypeOf, it } from 'vitest';
-import type { createServer, CreateServerOptions } from '../create-server.js';
-import { loadOptions } from './load-options.js';
-import { parseMembers } from './parse-member-addresses.js';
-import { ownMember } from './member-by-hostname.js';
+import type { createServer, CreateServerOptions } from '../create-server.ts';
+import { loadOptions } from './load-options.ts';
+import { parseMembers } from './parse-member-addresses.ts';
+import { ownMember } from './member-by-hostname.ts';
 
 const members = parseMembers('1=zkl-1.zkl.svc:1,2=zkl-10.zkl.svc:1,3=DB1:1,4=db.east:1,5=db.west:1,6=10.0.0.1:1');
 

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import type { ServerId } from '@zkl/consensus';
-import type { Members } from './parse-member-addresses.js';
+import type { Members } from './parse-member-addresses.ts';
 
 /**
  * Implements `serverId: hostname`: finds the member whose host has the same first DNS label as this

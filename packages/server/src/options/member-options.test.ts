@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { ServerOptionsInput } from './define-options.js';
-import { printableOptions, resolveOptions, withServerId } from './resolve-options.js';
+import type { ServerOptionsInput } from './define-options.ts';
+import { printableOptions, resolveOptions, withServerId } from './resolve-options.ts';
 
 const peerSecret = '0123456789abcdef';
 const members = '1=db1.example:7001,2=db2.example:7001,3=db3.example:7001';

@@ -5,8 +5,8 @@ import {
   parseMembers,
   type MemberAddress,
   type Members,
-} from './parse-member-addresses.js';
-import { boolean, parsed } from './option-kinds.js';
+} from './parse-member-addresses.ts';
+import { boolean, parsed } from './option-kinds.ts';
 
 /** The options that name the cluster's servers, and this server's place among them. */
 export const memberOptions = {

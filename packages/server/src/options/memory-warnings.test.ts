@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { ServerOptionsInput } from './define-options.js';
-import { anonymousBytes, dataLimitOf, unaryWriteBytes } from './memory-warnings.js';
-import { messageBytesMax, valueBytesPossible, writeBytesMax } from './message-sizes.js';
-import { resolveOptions } from './resolve-options.js';
+import type { ServerOptionsInput } from './define-options.ts';
+import { anonymousBytes, dataLimitOf, unaryWriteBytes } from './memory-warnings.ts';
+import { messageBytesMax, valueBytesPossible, writeBytesMax } from './message-sizes.ts';
+import { resolveOptions } from './resolve-options.ts';
 
-vi.mock('./cgroup-memory.js', () => ({ readOrEmpty: () => '', cgroupMemoryBytes: () => Infinity }));
+vi.mock('./cgroup-memory.ts', () => ({ readOrEmpty: () => '', cgroupMemoryBytes: () => Infinity }));
 vi.mock('node:os', () => ({ totalmem: () => Infinity }));
 
 const MIB = 2 ** 20;

@@ -1,9 +1,9 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import type { Logger } from '../base/logging/logger.js';
-import { cgroupMemoryBytes, readOrEmpty } from './cgroup-memory.js';
-import type { ParsedOptions } from './define-options.js';
-import { leastBuffers, type BufferLimits } from './message-sizes.js';
+import type { Logger } from '../base/logging/logger.ts';
+import { cgroupMemoryBytes, readOrEmpty } from './cgroup-memory.ts';
+import type { ParsedOptions } from './define-options.ts';
+import { leastBuffers, type BufferLimits } from './message-sizes.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,4 +1,4 @@
-import { ServerError } from '../base/errors/server-error.js';
+import { ServerError } from '../base/errors/server-error.ts';
 
 /** One validation problem with one option. */
 export interface OptionProblem {

@@ -1,4 +1,4 @@
-import type { OptionDescription } from './describe-options.js';
+import type { OptionDescription } from './describe-options.ts';
 
 /**
  * Converts the text of a flag or variable to the option's type. Text that cannot be converted is

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { optionWarnings } from './option-warnings.js';
-import { resolveOptions } from './resolve-options.js';
+import { optionWarnings } from './option-warnings.ts';
+import { resolveOptions } from './resolve-options.ts';
 
 it.each([
   [{}, []],

@@ -1,4 +1,4 @@
-import type { ServerOptions } from './resolve-options.js';
+import type { ServerOptions } from './resolve-options.ts';
 
 /** A warning about an option whose value is valid but probably a mistake. */
 export interface OptionWarning {

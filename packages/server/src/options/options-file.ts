@@ -1,10 +1,10 @@
 import { noBreakSpaceHint, yamlReason } from '@zkl/console/internal';
 import { parseYaml } from '@zkl/console/syntax';
 import { isNode, isScalar, visit, type Document } from 'yaml';
-import { readTextOnce } from '../base/files/read-text-file.js';
-import { describeOptions, type OptionDescription } from './describe-options.js';
-import { OptionError } from './option-error.js';
-import { fromText } from './option-text.js';
+import { readTextOnce } from '../base/files/read-text-file.ts';
+import { describeOptions, type OptionDescription } from './describe-options.ts';
+import { OptionError } from './option-error.ts';
+import { fromText } from './option-text.ts';
 
 /** A file with every option has about 1,000. The search for duplicate keys takes quadratic time. */
 const TOKENS_MAX = 20_000;

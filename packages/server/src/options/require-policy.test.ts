@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import type { ServerOptionsInput } from './define-options.js';
-import { loadOptions } from './load-options.js';
-import { resolveOptions } from './resolve-options.js';
+import type { ServerOptionsInput } from './define-options.ts';
+import { loadOptions } from './load-options.ts';
+import { resolveOptions } from './resolve-options.ts';
 
 const members = '1=db1.example:7001,2=db2.example:7001';
 const peerSecret = '0123456789abcdef';

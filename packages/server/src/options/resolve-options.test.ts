@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { ServerOptionsInput } from './define-options.js';
-import { OptionError } from './option-error.js';
-import { printableOptions, resolveOptions } from './resolve-options.js';
+import type { ServerOptionsInput } from './define-options.ts';
+import { OptionError } from './option-error.ts';
+import { printableOptions, resolveOptions } from './resolve-options.ts';
 
 const THREE = '1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003';
 const REMOTE = '1=db1.example:7001,2=db2.example:7001,3=db3.example:7001';

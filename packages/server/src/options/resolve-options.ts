@@ -2,16 +2,16 @@ import { hostname } from 'node:os';
 import type { ServerId } from '@zkl/consensus';
 import { mayHoldSecret, pathHint } from '@zkl/wire/internal';
 import type { z } from 'zod';
-import { checkAliases, mergeAliases } from './aliases.js';
-import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
-import { describeOptions } from './describe-options.js';
-import { isWildcard } from './member-options.js';
-import { withBufferLimits } from './memory-warnings.js';
-import type { BufferLimits } from './message-sizes.js';
-import { formatAddress, isLoopback, memberAt, type MemberAddress, type Members } from './parse-member-addresses.js';
-import { OptionError, type OptionProblem } from './option-error.js';
-import { ownMember } from './member-by-hostname.js';
-import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
+import { checkAliases, mergeAliases } from './aliases.ts';
+import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.ts';
+import { describeOptions } from './describe-options.ts';
+import { isWildcard } from './member-options.ts';
+import { withBufferLimits } from './memory-warnings.ts';
+import type { BufferLimits } from './message-sizes.ts';
+import { formatAddress, isLoopback, memberAt, type MemberAddress, type Members } from './parse-member-addresses.ts';
+import { OptionError, type OptionProblem } from './option-error.ts';
+import { ownMember } from './member-by-hostname.ts';
+import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.ts';
 
 /** The validated options that a server runs with, with all defaults filled in. */
 export interface ServerOptions extends Omit<

@@ -1,7 +1,7 @@
 /** The parts of the options' schema for TLS, authentication and the audit log. */
 import { z } from 'zod';
-import { AUDIT_LEVELS } from './audit-levels.js';
-import { choice, optionalChoice, optionalText } from './option-kinds.js';
+import { AUDIT_LEVELS } from './audit-levels.ts';
+import { choice, optionalChoice, optionalText } from './option-kinds.ts';
 
 export const FILE = /^[^\0]{1,4096}$/;
 

@@ -1,9 +1,9 @@
 import { TIMER_MS_MAX } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { PORT_LIMITS } from './port-limits.js';
-import { describeOptions } from './describe-options.js';
-import { OptionError } from './option-error.js';
-import { resolveOptions } from './resolve-options.js';
+import { PORT_LIMITS } from './port-limits.ts';
+import { describeOptions } from './describe-options.ts';
+import { OptionError } from './option-error.ts';
+import { resolveOptions } from './resolve-options.ts';
 
 const times = describeOptions().filter(({ key }) => key.endsWith('Ms'));
 

@@ -1,4 +1,4 @@
-import type { ParsedOptions } from './define-options.js';
+import type { ParsedOptions } from './define-options.ts';
 
 type Given = ParsedOptions['tls'];
 

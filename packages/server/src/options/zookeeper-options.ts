@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { boolean } from './option-kinds.js';
+import { boolean } from './option-kinds.ts';
 
 /** Options of the ZooKeeper protocol. */
 export const zookeeperSchema = z.strictObject({

@@ -8,7 +8,7 @@ import {
 } from '@zkl/consensus';
 import { MemoryLogStore } from '@zkl/consensus/memory';
 import { afterEach, describe, expect, it } from 'vitest';
-import { TestCluster, until } from '../testing/peer-cluster.js';
+import { TestCluster, until } from '../testing/peer-cluster.ts';
 
 /** Keeps every write. */
 class ListMachine implements StateMachine<number> {

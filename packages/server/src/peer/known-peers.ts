@@ -1,11 +1,11 @@
 import { compareZxid, ZXID_ZERO, type ServerId, type Zxid } from '@zkl/consensus';
-import { isWildcard } from '../options/member-options.js';
-import { formatAddress, parseAddress, type MemberAddress } from '../options/parse-member-addresses.js';
-import type { PeerAddress } from './connection/dial.js';
-import { describeFormerOwner, isFormerOwner } from './reassigned-id.js';
-import type { HandshakeInfo } from './messages/handshake-info.js';
-import { PeerError } from './peer-error.js';
-import type { TcpPeerTransportOptions } from './transport-options.js';
+import { isWildcard } from '../options/member-options.ts';
+import { formatAddress, parseAddress, type MemberAddress } from '../options/parse-member-addresses.ts';
+import type { PeerAddress } from './connection/dial.ts';
+import { describeFormerOwner, isFormerOwner } from './reassigned-id.ts';
+import type { HandshakeInfo } from './messages/handshake-info.ts';
+import { PeerError } from './peer-error.ts';
+import type { TcpPeerTransportOptions } from './transport-options.ts';
 
 /**
  * Decides which servers may connect, and at which addresses a peer is dialled.

@@ -2,10 +2,10 @@
 import type { Message } from '@zkl/consensus';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { TestCluster, until, type RecordedEvents } from '../testing/peer-cluster.js';
-import { PEER_PROTOCOL_VERSIONS } from './connection/handshake.js';
-import { FrameWriter } from './frames/frame-writer.js';
-import { encodeMessage } from './messages/message-codec.js';
+import { TestCluster, until, type RecordedEvents } from '../testing/peer-cluster.ts';
+import { PEER_PROTOCOL_VERSIONS } from './connection/handshake.ts';
+import { FrameWriter } from './frames/frame-writer.ts';
+import { encodeMessage } from './messages/message-codec.ts';
 
 const TOUCHES = [{ session: { epoch: 1, counter: 1 }, attachment: 1 }];
 const NOTED = { kind: 'noted', refused: [] } as const;

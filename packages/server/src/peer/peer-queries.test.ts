@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import type { ControlMessage } from './messages/control-codec.js';
-import { PeerHandlers } from './session/peer-handlers.js';
-import { PeerQueries, QUERY_TIMEOUT_MS } from './peer-queries.js';
+import type { ControlMessage } from './messages/control-codec.ts';
+import { PeerHandlers } from './session/peer-handlers.ts';
+import { PeerQueries, QUERY_TIMEOUT_MS } from './peer-queries.ts';
 
 afterEach(() => vi.useRealTimers());
 

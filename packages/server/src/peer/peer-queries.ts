@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import type { ServerId } from '@zkl/consensus';
 import { peerV1 } from '@zkl/protocol';
-import type { TcpPeerTransport } from './tcp-peer-transport.js';
+import type { TcpPeerTransport } from './tcp-peer-transport.ts';
 
 export type PeerQuery = Omit<MessageInitShape<typeof peerV1.QuerySchema>, '$typeName' | 'id'>;
 export type PeerResponse = Omit<peerV1.QueryResponse, '$typeName' | '$unknown' | 'id'>;

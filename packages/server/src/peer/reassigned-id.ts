@@ -1,5 +1,5 @@
 import { compareZxid, ZXID_ZERO, type ServerId, type Zxid } from '@zkl/consensus';
-import type { HandshakeInfo } from './messages/handshake-info.js';
+import type { HandshakeInfo } from './messages/handshake-info.ts';
 
 /**
  * Whether a server's id went to another address without its knowledge. Another data directory may

@@ -1,14 +1,14 @@
 import type * as crypto from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
-import { FrameCursor } from './frames/frame-cursor.js';
-import { FRAME } from './frames/frame.js';
-import type { FrameSocket } from './connection/frame-socket.js';
-import { decodeChallenge, decodeHello, decodeHelloVersions } from './messages/handshake-codec.js';
-import { acceptHandshake, dialHandshake, PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './connection/handshake.js';
-import { EMPTY_HANDSHAKE_HOOKS } from './connection/empty-handshake-hooks.js';
-import { PEER_MAGIC } from './frames/peer-magic.js';
-import { meaningOf } from '../testing/test-frame-meaning.js';
+import { FrameCursor } from './frames/frame-cursor.ts';
+import { FRAME } from './frames/frame.ts';
+import type { FrameSocket } from './connection/frame-socket.ts';
+import { decodeChallenge, decodeHello, decodeHelloVersions } from './messages/handshake-codec.ts';
+import { acceptHandshake, dialHandshake, PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './connection/handshake.ts';
+import { EMPTY_HANDSHAKE_HOOKS } from './connection/empty-handshake-hooks.ts';
+import { PEER_MAGIC } from './frames/peer-magic.ts';
+import { meaningOf } from '../testing/test-frame-meaning.ts';
 
 const releases = new URL('../../testdata/releases/', import.meta.url);
 const chance = vi.hoisted((): { next: Buffer } => ({ next: Buffer.alloc(0) }));

@@ -1,5 +1,5 @@
 import { peerTransportSuite } from '@zkl/consensus/testing';
-import { TestCluster } from '../testing/peer-cluster.js';
+import { TestCluster } from '../testing/peer-cluster.ts';
 
 peerTransportSuite('TcpPeerTransport', async (ids) => {
   const cluster = await TestCluster.open(ids);

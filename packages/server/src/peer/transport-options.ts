@@ -1,10 +1,10 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Logger } from '../base/logging/logger.js';
-import type { MemberAddress } from '../options/parse-member-addresses.js';
-import type { PeerAddress } from './connection/dial.js';
-import type { HandshakeHooks } from './connection/handshake.js';
-import type { PeerLimits } from './peer-limits.js';
-import type { PeerSecurity } from './connection/peer-security.js';
+import type { Logger } from '../base/logging/logger.ts';
+import type { MemberAddress } from '../options/parse-member-addresses.ts';
+import type { PeerAddress } from './connection/dial.ts';
+import type { HandshakeHooks } from './connection/handshake.ts';
+import type { PeerLimits } from './peer-limits.ts';
+import type { PeerSecurity } from './connection/peer-security.ts';
 
 /** Options of a `TcpPeerTransport`. */
 export interface TcpPeerTransportOptions {

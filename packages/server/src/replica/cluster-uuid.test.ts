@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ClusterView } from './cluster-view.js';
+import { ClusterView } from './cluster-view.ts';
 
 const own = new Uint8Array(16).fill(0x41);
 const other = new Uint8Array(16).fill(0x9f);

@@ -1,6 +1,6 @@
 import { HISTORY_ID_BYTES } from '@zkl/wire';
-import { rejected, type Failure } from '../base/errors/request-failure.js';
-import { hexOf } from './generate-ids.js';
+import { rejected, type Failure } from '../base/errors/request-failure.ts';
+import { hexOf } from './generate-ids.ts';
 
 /**
  * The committed cluster UUID of a server's data. Clients send it so that they never mix up two

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterView } from './cluster-view.js';
+import { ClusterView } from './cluster-view.ts';
 
 describe('ClusterView', () => {
   it('names the missing quorum and its cause to a client whose cluster UUID it does not know', () => {

@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
 import type { Member, NodeStatus, ServerId, Status } from '@zkl/consensus';
 import { MemberEndpointSchema, type MemberEndpoint } from '@zkl/protocol';
-import { rejected, type Failure } from '../base/errors/request-failure.js';
-import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './cluster-uuid.js';
-import { diskFailureOf, type DiskStatus } from './disk-failure.js';
+import { rejected, type Failure } from '../base/errors/request-failure.ts';
+import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './cluster-uuid.ts';
+import { diskFailureOf, type DiskStatus } from './disk-failure.ts';
 
 /** The part of the consensus node's status that the view keeps. */
 type ViewStatus = Status & DiskStatus & Partial<Pick<NodeStatus, 'caughtUp'>>;

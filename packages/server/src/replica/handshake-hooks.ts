@@ -1,12 +1,12 @@
-import type { HandshakeHooks } from '../peer/connection/handshake.js';
-import { PeerError } from '../peer/peer-error.js';
-import type { DigestChecker } from './digests/digest-checker.js';
-import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
-import type { ClusterIdentity } from './identity/cluster-identity.js';
-import type { ForeignData } from './identity/foreign-data.js';
-import type { FeatureLevels } from './feature-levels/feature-levels.js';
-import type { DataIncarnations } from './members/data-incarnations.js';
-import type { Protections } from './members/security-downgrade-guard.js';
+import type { HandshakeHooks } from '../peer/connection/handshake.ts';
+import { PeerError } from '../peer/peer-error.ts';
+import type { DigestChecker } from './digests/digest-checker.ts';
+import type { TcpPeerTransport } from '../peer/tcp-peer-transport.ts';
+import type { ClusterIdentity } from './identity/cluster-identity.ts';
+import type { ForeignData } from './identity/foreign-data.ts';
+import type { FeatureLevels } from './feature-levels/feature-levels.ts';
+import type { DataIncarnations } from './members/data-incarnations.ts';
+import type { Protections } from './members/security-downgrade-guard.ts';
 
 interface HandshakeParts {
   readonly identity: ClusterIdentity;

@@ -1,6 +1,6 @@
 import { ERROR_CODES, type ErrorCode } from '@zkl/wire';
-import type { Failure } from '../base/errors/request-failure.js';
-import type { Replica } from './replica.js';
+import type { Failure } from '../base/errors/request-failure.ts';
+import type { Replica } from './replica.ts';
 
 /** The error with which `ZklServer.leave` rejects. The call can always be repeated. */
 export class LeaveError extends Error {

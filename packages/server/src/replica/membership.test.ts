@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Membership } from './membership.js';
-import { logList, memberListOf } from '../testing/test-member-lists.js';
+import { Membership } from './membership.ts';
+import { logList, memberListOf } from '../testing/test-member-lists.ts';
 
 const membersOf = (...ids: number[]) => new Map(ids.map((id) => [id, { host: 'localhost', port: 7_000 + id }]));
 

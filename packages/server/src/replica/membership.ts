@@ -7,7 +7,7 @@ import {
   type ServerId,
   type Zxid,
 } from '@zkl/consensus';
-import { formatAddress, idsOf, parseAddress, type Members } from '../options/parse-member-addresses.js';
+import { formatAddress, idsOf, parseAddress, type Members } from '../options/parse-member-addresses.ts';
 
 /** The latest member list in a log, which is in effect even before it is committed. */
 type LatestList = LoggedMemberList & { readonly isCommitted: boolean };

@@ -1,6 +1,6 @@
 import { ZXID_ZERO, type RecoveredLog, type Zxid } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { replayTargetOf } from './replay-target.js';
+import { replayTargetOf } from './replay-target.ts';
 
 const at = (counter: number): Zxid => ({ epoch: 1, counter });
 const NEVER_SYNCED = { acceptedEpoch: 1, currentEpoch: 0 };

@@ -1,9 +1,9 @@
 import type { ConsensusNode, LogStore } from '@zkl/consensus';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
-import type { Logger } from '../base/logging/logger.js';
-import type { ServerOptions } from '../options/resolve-options.js';
-import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
-import type { Membership } from './membership.js';
+import type { Logger } from '../base/logging/logger.ts';
+import type { ServerOptions } from '../options/resolve-options.ts';
+import type { TcpPeerTransport } from '../peer/tcp-peer-transport.ts';
+import type { Membership } from './membership.ts';
 
 /** The replicated log and its state: what `identity/`, `levels/` and `digests/` are built on. */
 export interface ReplicaCore {

@@ -7,15 +7,15 @@
  */
 import type { ConsensusNode } from '@zkl/consensus';
 import type { ChangeHistory, Result, ZnodeStateMachine } from '@zkl/state-machine';
-import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
-import type { ClusterView } from './cluster-view.js';
-import type { DigestedState } from './digests/digested-state-machine.js';
-import type { ClusterIdentity } from './identity/cluster-identity.js';
-import type { FeatureLevels } from './feature-levels/feature-levels.js';
-import type { LevelGate } from './feature-levels/level-gate.js';
-import type { MemberComponents } from './members/compose-members.js';
-import type { Membership } from './membership.js';
-import type { Protections } from './members/security-downgrade-guard.js';
+import type { TcpPeerTransport } from '../peer/tcp-peer-transport.ts';
+import type { ClusterView } from './cluster-view.ts';
+import type { DigestedState } from './digests/digested-state-machine.ts';
+import type { ClusterIdentity } from './identity/cluster-identity.ts';
+import type { FeatureLevels } from './feature-levels/feature-levels.ts';
+import type { LevelGate } from './feature-levels/level-gate.ts';
+import type { MemberComponents } from './members/compose-members.ts';
+import type { Membership } from './membership.ts';
+import type { Protections } from './members/security-downgrade-guard.ts';
 
 /** What the replica layer offers to the layers above it. */
 export interface Replica {

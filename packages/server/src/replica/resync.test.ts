@@ -6,9 +6,9 @@ import { createConnectTransport } from '@connectrpc/connect-node';
 import { openDataFolder } from '@zkl/log-store';
 import { RegisterService } from '@zkl/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ResyncQueue, type ResyncOptions } from './resync.js';
-import { deferred, type Deferred } from '../base/deferred.js';
-import { createServerIn, type ServerDependencies, type ZklServer } from '../testing/index.js';
+import { ResyncQueue, type ResyncOptions } from './resync.ts';
+import { deferred, type Deferred } from '../base/deferred.ts';
+import { createServerIn, type ServerDependencies, type ZklServer } from '../testing/index.ts';
 
 let folder = '';
 const servers: ZklServer[] = [];

@@ -1,22 +1,22 @@
-import { silentLogger } from '../base/logging/logger.js';
-import type { CreateServerOptions } from '../create-server.js';
-import { resolveOptions } from '../options/resolve-options.js';
-import type { ServerDependencies } from '../compose/server-dependencies.js';
-import { ZklServer } from '../zkl-server.js';
-import { adaptLogger } from '../base/logging/application-logger.js';
+import { silentLogger } from '../base/logging/logger.ts';
+import type { CreateServerOptions } from '../create-server.ts';
+import { resolveOptions } from '../options/resolve-options.ts';
+import type { ServerDependencies } from '../compose/server-dependencies.ts';
+import { ZklServer } from '../zkl-server.ts';
+import { adaptLogger } from '../base/logging/application-logger.ts';
 
-export type { CreateServerOptions } from '../create-server.js';
-export { refusalOf, type CallAnswer, type RpcCalls } from '../api/rpc/rpc-call-dispatch.js';
-export type { RpcStream, RpcStreamEvents } from '../api/rpc/rpc-stream.js';
-export type { ServerBounds } from '../coordination/internal-tuning-limits.js';
-export type { ServerOptions } from '../options/resolve-options.js';
-export type { OtherListener } from '../api/port/shared-port.js';
-export type { ServerStatus } from '../api/services/cluster-service.js';
-export type { ServerDependencies } from '../compose/server-dependencies.js';
-export { PEER_LIMITS } from '../peer/peer-limits.js';
-export { bootstrapRestoredData } from '../backup/restore/bootstrap-restored-data.js';
+export type { CreateServerOptions } from '../create-server.ts';
+export { refusalOf, type CallAnswer, type RpcCalls } from '../api/rpc/rpc-call-dispatch.ts';
+export type { RpcStream, RpcStreamEvents } from '../api/rpc/rpc-stream.ts';
+export type { ServerBounds } from '../coordination/internal-tuning-limits.ts';
+export type { ServerOptions } from '../options/resolve-options.ts';
+export type { OtherListener } from '../api/port/shared-port.ts';
+export type { ServerStatus } from '../api/services/cluster-service.ts';
+export type { ServerDependencies } from '../compose/server-dependencies.ts';
+export { PEER_LIMITS } from '../peer/peer-limits.ts';
+export { bootstrapRestoredData } from '../backup/restore/bootstrap-restored-data.ts';
 export { resolveOptions };
-export { hasClockGrown, restoreEpoch } from '../backup/restore/restore-epoch.js';
+export { hasClockGrown, restoreEpoch } from '../backup/restore/restore-epoch.ts';
 export { ZklServer };
 
 /**

@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
 import type { Message, PeerEvents, ServerId, Zxid } from '@zkl/consensus';
-import { silentLogger, type LogFields, type Logger } from '../base/logging/logger.js';
-import { listenSharedPort, type SharedPort } from '../api/port/shared-port.js';
-import { PEER_MAGIC } from '../peer/frames/peer-magic.js';
-import { FRAME_LENGTH_BYTES } from '../peer/frames/frame.js';
-import { FrameCursor } from '../peer/frames/frame-cursor.js';
-import { decodeHello, decodeHelloVersions } from '../peer/messages/handshake-codec.js';
-import type { PeerLimits } from '../peer/peer-limits.js';
-import { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
-import type { TcpPeerTransportOptions } from '../peer/transport-options.js';
+import { silentLogger, type LogFields, type Logger } from '../base/logging/logger.ts';
+import { listenSharedPort, type SharedPort } from '../api/port/shared-port.ts';
+import { PEER_MAGIC } from '../peer/frames/peer-magic.ts';
+import { FRAME_LENGTH_BYTES } from '../peer/frames/frame.ts';
+import { FrameCursor } from '../peer/frames/frame-cursor.ts';
+import { decodeHello, decodeHelloVersions } from '../peer/messages/handshake-codec.ts';
+import type { PeerLimits } from '../peer/peer-limits.ts';
+import { TcpPeerTransport } from '../peer/tcp-peer-transport.ts';
+import type { TcpPeerTransportOptions } from '../peer/transport-options.ts';
 
 /**
  * A minimal server for the transport's tests: only a listening port and a peer transport. It is not

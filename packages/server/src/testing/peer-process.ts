@@ -1,4 +1,4 @@
-import { TestCluster } from './peer-cluster.js';
+import { TestCluster } from './peer-cluster.ts';
 
 /**
  * Runs a peer transport in a separate process, for tests that kill a peer. The arguments are its

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { FrameReader } from '../backup/frames.js';
+import { FrameReader } from '../backup/frames.ts';
 
 export const RECORDED = fileURLToPath(new URL('../../testdata/backups/format-1', import.meta.url));
 

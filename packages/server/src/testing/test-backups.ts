@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { endOf, joinOperations, ZXID_ZERO, type Block, type Zxid } from '@zkl/consensus';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, type Command } from '@zkl/wire';
-import { encodeBackup } from '../backup/backup-file.js';
-import { followPath } from '../backup/continuous-backup-file-names.js';
-import { FRAME, FrameWriter, openingOf } from '../backup/frames.js';
-import { encodeHead, type BackupHead, type LogHeader } from '../backup/headers.js';
-import { joinRecords } from '../backup/records.js';
+import { encodeBackup } from '../backup/backup-file.ts';
+import { followPath } from '../backup/continuous-backup-file-names.ts';
+import { FRAME, FrameWriter, openingOf } from '../backup/frames.ts';
+import { encodeHead, type BackupHead, type LogHeader } from '../backup/headers.ts';
+import { joinRecords } from '../backup/records.ts';
 
 export const MINUTE_MS = 60_000;
 export const WRONG_DIGEST = 'ff'.repeat(8);

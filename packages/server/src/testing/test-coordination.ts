@@ -1,18 +1,18 @@
 import { compareZxid, joinOperations, systemClock, type Block, type RefusalReason, type Zxid } from '@zkl/consensus';
 import { MemoryLogStore } from '@zkl/consensus/memory';
 import { encodeCommand, type Command, type CommandTags, type Result } from '@zkl/wire';
-import { silentLogger, type Logger } from '../base/logging/logger.js';
-import { composeReplica } from '../compose/compose-replica.js';
-import { Coordination } from '../coordination/coordination.js';
-import { Owners, type Amounts } from '../coordination/client-limits/per-owner-accounting.js';
-import type { ServerBounds } from '../coordination/internal-tuning-limits.js';
-import { secretHashOf } from '../coordination/session/session-access.js';
-import type { Propose } from '../coordination/session/stepwise-session-close.js';
-import { OperationCounts } from '../coordination/stream/operation-counts.js';
-import { LoopStalls } from '../metrics/loop-stalls.js';
-import { resolveOptions } from '../options/resolve-options.js';
-import type { Replica } from '../replica/replica.js';
-import type { RunContext } from '../compose/server-context.js';
+import { silentLogger, type Logger } from '../base/logging/logger.ts';
+import { composeReplica } from '../compose/compose-replica.ts';
+import { Coordination } from '../coordination/coordination.ts';
+import { Owners, type Amounts } from '../coordination/client-limits/per-owner-accounting.ts';
+import type { ServerBounds } from '../coordination/internal-tuning-limits.ts';
+import { secretHashOf } from '../coordination/session/session-access.ts';
+import type { Propose } from '../coordination/session/stepwise-session-close.ts';
+import { OperationCounts } from '../coordination/stream/operation-counts.ts';
+import { LoopStalls } from '../metrics/loop-stalls.ts';
+import { resolveOptions } from '../options/resolve-options.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { RunContext } from '../compose/server-context.ts';
 
 /** The secret of every session that `openSession` opens. */
 export const SECRET: Uint8Array = new Uint8Array(32);

@@ -1,11 +1,11 @@
-import { decodeControlMessage } from '../peer/messages/control-codec.js';
-import { decodeDigestMessage } from '../peer/messages/digest-codec.js';
-import { decodeForwardReplies, decodeForwards } from '../peer/messages/forward-codec.js';
-import { FRAME } from '../peer/frames/frame.js';
-import { FrameCursor } from '../peer/frames/frame-cursor.js';
-import { decodeMessage } from '../peer/messages/message-codec.js';
-import { decodeSnapshotAlive, decodeSnapshotChunk, decodeSnapshotEnd } from '../peer/messages/snapshot-codec.js';
-import { decodeMoved, decodeTouch, decodeTouchAck } from '../peer/messages/touch-codec.js';
+import { decodeControlMessage } from '../peer/messages/control-codec.ts';
+import { decodeDigestMessage } from '../peer/messages/digest-codec.ts';
+import { decodeForwardReplies, decodeForwards } from '../peer/messages/forward-codec.ts';
+import { FRAME } from '../peer/frames/frame.ts';
+import { FrameCursor } from '../peer/frames/frame-cursor.ts';
+import { decodeMessage } from '../peer/messages/message-codec.ts';
+import { decodeSnapshotAlive, decodeSnapshotChunk, decodeSnapshotEnd } from '../peer/messages/snapshot-codec.ts';
+import { decodeMoved, decodeTouch, decodeTouchAck } from '../peer/messages/touch-codec.ts';
 
 /**
  * Decodes a post-handshake frame into a plain value that tests compare with recorded fixtures.

@@ -1,5 +1,5 @@
 import type { MemberList, ServerId } from '@zkl/consensus';
-import type { Membership } from '../replica/membership.js';
+import type { Membership } from '../replica/membership.ts';
 
 /** A member list in which server N is at `localhost:700N`. `sets` are one or two voter sets. */
 export function memberListOf(sets: ServerId[][], observers: ServerId[] = []): MemberList {

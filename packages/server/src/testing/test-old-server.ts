@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { EMPTY_HANDSHAKE_HOOKS } from '../peer/connection/empty-handshake-hooks.js';
-import { FrameSocket } from '../peer/connection/frame-socket.js';
-import { acceptHandshake, afterMagic, PEER_PROTOCOL_VERSIONS } from '../peer/connection/handshake.js';
-import { INCARNATION_BYTES } from '../peer/messages/handshake-codec.js';
-import type { HandshakeInfo } from '../peer/messages/handshake-info.js';
-import { peerErrorOf } from '../peer/peer-error.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../peer/connection/empty-handshake-hooks.ts';
+import { FrameSocket } from '../peer/connection/frame-socket.ts';
+import { acceptHandshake, afterMagic, PEER_PROTOCOL_VERSIONS } from '../peer/connection/handshake.ts';
+import { INCARNATION_BYTES } from '../peer/messages/handshake-codec.ts';
+import type { HandshakeInfo } from '../peer/messages/handshake-info.ts';
+import { peerErrorOf } from '../peer/peer-error.ts';
 
 /** What a server reports in the peer handshake, or what it does instead of responding. */
 export type ProbeResponse = Partial<HandshakeInfo> | ((socket: Socket) => unknown);

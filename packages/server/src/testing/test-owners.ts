@@ -1,5 +1,5 @@
-import { silentLogger, type Logger } from '../base/logging/logger.js';
-import { Owners, type Amounts, type Owner } from '../coordination/client-limits/per-owner-accounting.js';
+import { silentLogger, type Logger } from '../base/logging/logger.ts';
+import { Owners, type Amounts, type Owner } from '../coordination/client-limits/per-owner-accounting.ts';
 
 /** A table of owners for tests, and the fields of the warnings that it logs. */
 export function testOwners(max: Partial<Amounts>): {

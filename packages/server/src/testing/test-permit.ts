@@ -1,12 +1,12 @@
-import { silentLogger } from '../base/logging/logger.js';
-import { AuditLog } from '../security/audit-log.js';
-import { ANYONE } from '../security/auth/caller.js';
-import type { Trust } from '../security/auth/identify-caller.js';
-import { Permit } from '../security/auth/permit.js';
-import { Policy } from '../security/auth/policy.js';
-import { Refusals } from '../security/auth/denied-call-tracker.js';
-import type { PathRight } from '../security/auth/rights.js';
-import { readToken } from '../security/auth/bearer-tokens.js';
+import { silentLogger } from '../base/logging/logger.ts';
+import { AuditLog } from '../security/audit-log.ts';
+import { ANYONE } from '../security/auth/caller.ts';
+import type { Trust } from '../security/auth/identify-caller.ts';
+import { Permit } from '../security/auth/permit.ts';
+import { Policy } from '../security/auth/policy.ts';
+import { Refusals } from '../security/auth/denied-call-tracker.ts';
+import type { PathRight } from '../security/auth/rights.ts';
+import { readToken } from '../security/auth/bearer-tokens.ts';
 
 /** An anonymous client under a policy that a unit test can change. */
 export interface TestPermit {

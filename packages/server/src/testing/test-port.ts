@@ -6,8 +6,8 @@ import {
   type ConnectionRefusal,
   type SharedPort,
   type SharedPortOptions,
-} from '../api/port/shared-port.js';
-import type { PortLimits } from '../options/port-limits.js';
+} from '../api/port/shared-port.ts';
+import type { PortLimits } from '../options/port-limits.ts';
 
 const closers: (() => void | Promise<void>)[] = [];
 

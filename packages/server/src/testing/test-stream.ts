@@ -7,13 +7,13 @@ import {
   type Reply,
   type StreamOperation,
 } from '@zkl/wire';
-import type { Failure } from '../base/errors/request-failure.js';
-import { SessionStream } from '../coordination/stream/session-stream.js';
-import { STREAM_LAYOUT, type StreamHello } from '../coordination/stream/stream-attachment.js';
-import type { StepLeader, StreamPort, StreamStep, StreamWelcome } from '../coordination/stream/stream-output.js';
-import type { Permit } from '../security/auth/permit.js';
-import { SECRET, type TestCoordination } from './test-coordination.js';
-import { decodeBatch } from './test-tree.js';
+import type { Failure } from '../base/errors/request-failure.ts';
+import { SessionStream } from '../coordination/stream/session-stream.ts';
+import { STREAM_LAYOUT, type StreamHello } from '../coordination/stream/stream-attachment.ts';
+import type { StepLeader, StreamPort, StreamStep, StreamWelcome } from '../coordination/stream/stream-output.ts';
+import type { Permit } from '../security/auth/permit.ts';
+import { SECRET, type TestCoordination } from './test-coordination.ts';
+import { decodeBatch } from './test-tree.ts';
 
 /** The client of a `SessionStream`. It records its input as text, such as `welcome, node`. */
 export class TestStream implements StreamPort {

@@ -1,9 +1,9 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
-import type { Client } from '../coordination/client-limits/per-owner-accounting.js';
-import { ReplicatedLimits } from '../coordination/client-limits/session-client-id-limits.js';
-import type { WriteRules } from '../coordination/request/admit-write.js';
-import { LevelGate } from '../replica/feature-levels/level-gate.js';
-import { testOwners } from './test-owners.js';
+import type { Client } from '../coordination/client-limits/per-owner-accounting.ts';
+import { ReplicatedLimits } from '../coordination/client-limits/session-client-id-limits.ts';
+import type { WriteRules } from '../coordination/request/admit-write.ts';
+import { LevelGate } from '../replica/feature-levels/level-gate.ts';
+import { testOwners } from './test-owners.ts';
 
 const replicatedLimits = new ReplicatedLimits(new ZnodeStateMachine());
 

@@ -4,10 +4,10 @@
  * comes from TigerBeetle's simulator.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CORE_LEVEL } from '../core/simulation-level.js';
-import { NODE_LEVEL } from '../node/simulation-level.js';
-import { LevelCommand, type Flags } from '../shared/vopr-command.js';
-import { WORLD_LEVEL } from '../world/simulation-level.js';
+import { CORE_LEVEL } from '../core/simulation-level.ts';
+import { NODE_LEVEL } from '../node/simulation-level.ts';
+import { LevelCommand, type Flags } from '../shared/vopr-command.ts';
+import { WORLD_LEVEL } from '../world/simulation-level.ts';
 
 function wholeNumber(text: string): number {
   const value = Number(text);

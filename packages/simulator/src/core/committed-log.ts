@@ -1,5 +1,5 @@
 import { endOf, type Block, type Zxid } from '@zkl/consensus';
-import { keyOf } from '../shared/zxid-key.js';
+import { keyOf } from '../shared/zxid-key.ts';
 
 /** The reference that checkers compare with: every block that any server has applied, in order. */
 export class CommittedLog {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { drawLiveness } from '../shared/liveness/settings.js';
-import { runMany } from '../shared/run-many.js';
-import { CORE_LEVEL } from './simulation-level.js';
+import { drawLiveness } from '../shared/liveness/settings.ts';
+import { runMany } from '../shared/run-many.ts';
+import { CORE_LEVEL } from './simulation-level.ts';
 
 it('a leader whose disk is exactly six times slower than the others may commit at its own pace', async () => {
   const { failures } = await runMany(CORE_LEVEL, { from: 2_082_001_769, seeds: 1, liveness: true });

@@ -1,15 +1,15 @@
-import { PermanentFaults, type PermanentFaultContext } from '../shared/liveness/permanent-faults.js';
-import { Scenes } from '../shared/liveness/scripted-fault-scenes.js';
-import type { Scene } from '../shared/liveness/settings.js';
-import { expectSteadyService, mayQueue, Progress, type Problem } from '../shared/liveness/expect-steady-service.js';
-import type { Events } from '../shared/drive-event-loop.js';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import { Violation } from '../shared/violation.js';
-import type { VirtualNetwork } from '../shared/virtual-network.js';
-import type { CommittedLog } from './committed-log.js';
-import type { CoreServer } from './server.js';
-import { MILD_DISK, type Settings } from './settings.js';
-import { isServingLeader, type Workload } from './workload.js';
+import { PermanentFaults, type PermanentFaultContext } from '../shared/liveness/permanent-faults.ts';
+import { Scenes } from '../shared/liveness/scripted-fault-scenes.ts';
+import type { Scene } from '../shared/liveness/settings.ts';
+import { expectSteadyService, mayQueue, Progress, type Problem } from '../shared/liveness/expect-steady-service.ts';
+import type { Events } from '../shared/drive-event-loop.ts';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import { Violation } from '../shared/violation.ts';
+import type { VirtualNetwork } from '../shared/virtual-network.ts';
+import type { CommittedLog } from './committed-log.ts';
+import type { CoreServer } from './server.ts';
+import { MILD_DISK, type Settings } from './settings.ts';
+import { isServingLeader, type Workload } from './workload.ts';
 
 /** A disk counts as failed only if it is more than this many times slower than the others. */
 const TOLERATED_DISK_RATIO = 6;

@@ -1,5 +1,5 @@
 import { compareZxid, endOf, prevOf, Quorums, ZXID_ZERO, type Block, type ServerId, type Zxid } from '@zkl/consensus';
-import { keyOf } from '../shared/zxid-key.js';
+import { keyOf } from '../shared/zxid-key.ts';
 
 /** A member list, or the initial members, and the zxid from which it applies. */
 export interface Configuration {

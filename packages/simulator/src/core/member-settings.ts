@@ -1,5 +1,5 @@
 import { Random } from '@zkl/testing/virtual-time';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
 
 /** The settings of a simulation in which the members change. */
 export interface MemberSettings {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { LivenessSettings } from '../shared/liveness/settings.js';
-import { runMany } from '../shared/run-many.js';
-import { CORE_LEVEL } from './simulation-level.js';
+import type { LivenessSettings } from '../shared/liveness/settings.ts';
+import { runMany } from '../shared/run-many.ts';
+import { CORE_LEVEL } from './simulation-level.ts';
 
 it('followers that catch up in turns replace a leader that keeps pausing', async () => {
   const { failures } = await runMany(CORE_LEVEL, { from: 79_001_180, seeds: 1, liveness: true });

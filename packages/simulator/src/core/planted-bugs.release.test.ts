@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { runSeed as runInLab } from '../core-entry.js';
-import { testPlantedBugs } from '../testing/simulation-level-suite.js';
-import { CORE_LEVEL, runMany } from './simulation-level.js';
+import { runSeed as runInLab } from '../core-entry.ts';
+import { testPlantedBugs } from '../testing/simulation-level-suite.ts';
+import { CORE_LEVEL, runMany } from './simulation-level.ts';
 
 testPlantedBugs(CORE_LEVEL);
 

@@ -1,6 +1,6 @@
-import { PLANTED_BACKLOG_BUGS, PLANTED_ELECTION_BUGS, PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
-import type { PlantedBug } from '../shared/planted-bug.js';
-import { NO_FAULTS, type FaultWeights, type Settings } from './settings.js';
+import { PLANTED_BACKLOG_BUGS, PLANTED_ELECTION_BUGS, PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.ts';
+import type { PlantedBug } from '../shared/planted-bug.ts';
+import { NO_FAULTS, type FaultWeights, type Settings } from './settings.ts';
 
 const bug = (
   switches: string,

@@ -2,11 +2,11 @@
  * Runs a seed of the core. This is separate from `CORE_LEVEL` so that the lab's bundle omits what
  * only `vopr` needs: the minimiser's settings and one checker.
  */
-import { ALL_CHECKERS } from './checkers/all-checkers.js';
-import { CoreCluster } from './cluster.js';
-import type { Outcome, SeedRunner } from '../shared/simulation-level.js';
-import { runSeedAtOnce, type RunOptions as Options, type RunResult as Result } from '../shared/run-seed.js';
-import { drawSettings, type Settings } from './settings.js';
+import { ALL_CHECKERS } from './checkers/all-checkers.ts';
+import { CoreCluster } from './cluster.ts';
+import type { Outcome, SeedRunner } from '../shared/simulation-level.ts';
+import { runSeedAtOnce, type RunOptions as Options, type RunResult as Result } from '../shared/run-seed.ts';
+import { drawSettings, type Settings } from './settings.ts';
 
 export interface CoreOutcome extends Outcome {
   readonly cluster: CoreCluster;

@@ -1,8 +1,8 @@
 import type { Block, PersistBatch, Ready, ServerId, Zxid } from '@zkl/consensus';
 import type { EventQueue, Random } from '@zkl/testing/virtual-time';
-import type { Settings } from './settings.js';
-import type { Trace } from '../shared/trace.js';
-import type { VirtualNetwork } from '../shared/virtual-network.js';
+import type { Settings } from './settings.ts';
+import type { Trace } from '../shared/trace.ts';
+import type { VirtualNetwork } from '../shared/virtual-network.ts';
 
 /** The events that a server reports to the simulation. */
 interface ServerEvents<S> {

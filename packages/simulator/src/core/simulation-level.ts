@@ -1,15 +1,15 @@
-import { ALL_CHECKERS } from './checkers/all-checkers.js';
-import { electableHasCommits } from './checkers/electable-has-commits.js';
-import { CoreCluster } from './cluster.js';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import { PLANTED_BUGS } from './planted-bugs.js';
-import type { Level } from '../shared/simulation-level.js';
-import { milderLiveness } from '../shared/liveness/settings.js';
-import { withoutOneKind } from '../shared/minimise-settings.js';
-import { runManyAtOnce, type RunManyOptions as ManyOptions, type Totals as TotalsOf } from '../shared/run-many.js';
-import { runSeedAtOnce } from '../shared/run-seed.js';
-import { CORE_RUNNER, type CoreOutcome, type RunOptions, type RunResult } from './run-seed.js';
-import type { Settings } from './settings.js';
+import { ALL_CHECKERS } from './checkers/all-checkers.ts';
+import { electableHasCommits } from './checkers/electable-has-commits.ts';
+import { CoreCluster } from './cluster.ts';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import { PLANTED_BUGS } from './planted-bugs.ts';
+import type { Level } from '../shared/simulation-level.ts';
+import { milderLiveness } from '../shared/liveness/settings.ts';
+import { withoutOneKind } from '../shared/minimise-settings.ts';
+import { runManyAtOnce, type RunManyOptions as ManyOptions, type Totals as TotalsOf } from '../shared/run-many.ts';
+import { runSeedAtOnce } from '../shared/run-seed.ts';
+import { CORE_RUNNER, type CoreOutcome, type RunOptions, type RunResult } from './run-seed.ts';
+import type { Settings } from './settings.ts';
 
 export type RunManyOptions = ManyOptions<Settings, CoreOutcome>;
 export type Totals = TotalsOf<Settings, CoreOutcome> & {

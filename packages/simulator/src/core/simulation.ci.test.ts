@@ -1,9 +1,9 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { describeAgain } from '../shared/report.js';
-import { testLevel } from '../testing/simulation-level-suite.js';
-import { CORE_LEVEL, runMany } from './simulation-level.js';
-import { drawSettings } from './settings.js';
+import { describeAgain } from '../shared/report.ts';
+import { testLevel } from '../testing/simulation-level-suite.ts';
+import { CORE_LEVEL, runMany } from './simulation-level.ts';
+import { drawSettings } from './settings.ts';
 
 testLevel(CORE_LEVEL, {
   twice: [1, 2, 3, 17, 1127],

@@ -1,11 +1,11 @@
 import type { ServerId } from '@zkl/consensus';
 import type { EventQueue, Random } from '@zkl/testing/virtual-time';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import type { Settings } from './settings.js';
-import type { Trace } from '../shared/trace.js';
-import type { MachineState } from './disk.js';
-import type { VirtualNetwork } from '../shared/virtual-network.js';
-import type { CoreServer } from './server.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import type { Settings } from './settings.ts';
+import type { Trace } from '../shared/trace.ts';
+import type { MachineState } from './disk.ts';
+import type { VirtualNetwork } from '../shared/virtual-network.ts';
+import type { CoreServer } from './server.ts';
 
 export interface TransferContext {
   readonly queue: EventQueue;

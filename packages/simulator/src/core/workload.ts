@@ -1,8 +1,8 @@
 import { compareZxid, maxZxid, ZXID_ZERO, type Ready, type Status, type Zxid } from '@zkl/consensus';
 import type { EventQueue, Random } from '@zkl/testing/virtual-time';
-import type { PendingRead } from './checker.js';
-import type { Settings } from './settings.js';
-import type { CoreServer } from './server.js';
+import type { PendingRead } from './checker.ts';
+import type { Settings } from './settings.ts';
+import type { CoreServer } from './server.ts';
 
 export interface WorkloadContext {
   readonly queue: EventQueue;

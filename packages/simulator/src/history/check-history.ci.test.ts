@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checkHistory } from './check-history.js';
-import { formatHistory, parseHistory } from './json-lines.js';
-import { performAndCompare } from './compare-response.js';
-import { divide, type Component } from './independent-components.js';
-import { isAnswered, type Call } from './record.js';
-import { searchOrder } from './linearizability-search.js';
-import { TreeModel } from './tree-model.js';
+import { checkHistory } from './check-history.ts';
+import { formatHistory, parseHistory } from './json-lines.ts';
+import { performAndCompare } from './compare-response.ts';
+import { divide, type Component } from './independent-components.ts';
+import { isAnswered, type Call } from './record.ts';
+import { searchOrder } from './linearizability-search.ts';
+import { TreeModel } from './tree-model.ts';
 
 const path = '/k';
 const a = { client: 'a', path };

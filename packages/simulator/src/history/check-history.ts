@@ -1,22 +1,22 @@
-import { checkDigests } from './checkers/digests.js';
-import { checkFifo } from './checkers/fifo.js';
-import { checkHolders, checkTokens } from './checkers/lock-exclusion.js';
-import { checkUniqueZxids } from './checkers/unique-zxids.js';
-import { checkRealTime } from './checkers/real-time.js';
-import { checkSessions, type SeenEnd } from './checkers/sessions.js';
-import { checkWatches, type KnownChanges } from './checkers/watch-delivery.js';
-import { divide, type Component } from './independent-components.js';
-import { describeRecord } from './describe-record.js';
-import type { HistoryFault } from './violations.js';
-import { KnownZxids } from './highest-zxid-timeline.js';
-import { Placement } from './infer-write-zxids.js';
-import { isCall, isUnknown, isWrite, type Call, type HistoryRecord, type WatchRecord } from './record.js';
-import { replayComponent, type ReplayVerdict } from './replay-on-model.js';
-import type { ScopeSnapshot } from './scope-snapshot.js';
-import { takenZxids } from './writes-revealed-by-stats.js';
-import { searchOrder } from './linearizability-search.js';
-import { splitLists } from './split-component.js';
-import { ancestorsOf, touchedBy } from './touched-keys.js';
+import { checkDigests } from './checkers/digests.ts';
+import { checkFifo } from './checkers/fifo.ts';
+import { checkHolders, checkTokens } from './checkers/lock-exclusion.ts';
+import { checkUniqueZxids } from './checkers/unique-zxids.ts';
+import { checkRealTime } from './checkers/real-time.ts';
+import { checkSessions, type SeenEnd } from './checkers/sessions.ts';
+import { checkWatches, type KnownChanges } from './checkers/watch-delivery.ts';
+import { divide, type Component } from './independent-components.ts';
+import { describeRecord } from './describe-record.ts';
+import type { HistoryFault } from './violations.ts';
+import { KnownZxids } from './highest-zxid-timeline.ts';
+import { Placement } from './infer-write-zxids.ts';
+import { isCall, isUnknown, isWrite, type Call, type HistoryRecord, type WatchRecord } from './record.ts';
+import { replayComponent, type ReplayVerdict } from './replay-on-model.ts';
+import type { ScopeSnapshot } from './scope-snapshot.ts';
+import { takenZxids } from './writes-revealed-by-stats.ts';
+import { searchOrder } from './linearizability-search.ts';
+import { splitLists } from './split-component.ts';
+import { ancestorsOf, touchedBy } from './touched-keys.ts';
 
 export interface CheckOptions {
   /**

@@ -1,4 +1,4 @@
-import { perform, type Outcome } from './perform-write.js';
+import { perform, type Outcome } from './perform-write.ts';
 import {
   isWrite,
   type Call,
@@ -11,8 +11,8 @@ import {
   type StepResult,
   type Value,
   type WriteCall,
-} from './record.js';
-import { byBytes, childPath, REGISTER, type ModelNode, type TreeModel } from './tree-model.js';
+} from './record.ts';
+import { byBytes, childPath, REGISTER, type ModelNode, type TreeModel } from './tree-model.ts';
 
 /** What to compare in a response besides values and versions. */
 export interface AnswerOptions {

@@ -1,4 +1,4 @@
-import { formatZxidNumber, type HistoryRecord } from './record.js';
+import { formatZxidNumber, type HistoryRecord } from './record.ts';
 
 const ZXID_FIELDS: ReadonlySet<string> = new Set(['zxid', 'czxid', 'mzxid', 'session', 'token', 'since', 'atLeast']);
 

@@ -1,4 +1,4 @@
-import { isAnswered, isCall, type HistoryRecord } from './record.js';
+import { isAnswered, isCall, type HistoryRecord } from './record.ts';
 
 /** A zxid that a client received, and when it did. */
 export interface KnownZxid {

@@ -1,6 +1,6 @@
-import { isAnswered, isCall, isUnknown, isWrite, type Call, type HistoryRecord } from './record.js';
-import { ancestorsOf, sessionKey, touchedBy, type Touched } from './touched-keys.js';
-import { parentOf } from './tree-model.js';
+import { isAnswered, isCall, isUnknown, isWrite, type Call, type HistoryRecord } from './record.ts';
+import { ancestorsOf, sessionKey, touchedBy, type Touched } from './touched-keys.ts';
+import { parentOf } from './tree-model.ts';
 
 /** A group of calls that is independent of all other calls, and can be checked separately. */
 export interface Component {

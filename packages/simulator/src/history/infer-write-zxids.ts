@@ -7,10 +7,10 @@ import {
   type ReadItem,
   type Seen,
   type WriteCall,
-} from './record.js';
-import { describeRecord } from './describe-record.js';
-import type { HistoryFault } from './violations.js';
-import { childPath, REGISTER } from './tree-model.js';
+} from './record.ts';
+import { describeRecord } from './describe-record.ts';
+import type { HistoryFault } from './violations.ts';
+import { childPath, REGISTER } from './tree-model.ts';
 
 /** Where other clients saw the effect of a write that got no response. */
 export interface Sighting {

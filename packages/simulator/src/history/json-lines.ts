@@ -1,4 +1,4 @@
-import { isRead, isWrite, type HistoryRecord } from './record.js';
+import { isRead, isWrite, type HistoryRecord } from './record.ts';
 
 /** Formats a history as JSON lines, one record per line. */
 export function formatHistory(history: readonly HistoryRecord[]): string {

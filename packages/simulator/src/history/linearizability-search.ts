@@ -1,7 +1,7 @@
-import { performAndCompare } from './compare-response.js';
-import type { Component } from './independent-components.js';
-import { isAnswered, isLinearizable, type Call } from './record.js';
-import { TreeModel } from './tree-model.js';
+import { performAndCompare } from './compare-response.ts';
+import type { Component } from './independent-components.ts';
+import { isAnswered, isLinearizable, type Call } from './record.ts';
+import { TreeModel } from './tree-model.ts';
 
 export type Verdict =
   | { readonly kind: 'linearizable' }

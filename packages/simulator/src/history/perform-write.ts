@@ -1,5 +1,5 @@
-import type { Compare, Step, StepResult, WriteCall } from './record.js';
-import { parentOf, REGISTER, type ModelNode, type TreeModel } from './tree-model.js';
+import type { Compare, Step, StepResult, WriteCall } from './record.ts';
+import { parentOf, REGISTER, type ModelNode, type TreeModel } from './tree-model.ts';
 
 /**
  * The errors that the model can predict. Others depend on limits, quotas or arguments, and are

@@ -1,9 +1,9 @@
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { Random } from '@zkl/testing/virtual-time';
-import { checkHistory } from './check-history.js';
-import { PLANTED_ANOMALIES } from '../testing/history/planted-anomalies.js';
-import { validHistory } from '../testing/history/valid-history.js';
+import { checkHistory } from './check-history.ts';
+import { PLANTED_ANOMALIES } from '../testing/history/planted-anomalies.ts';
+import { validHistory } from '../testing/history/valid-history.ts';
 
 const FOUND_MIN = 3;
 

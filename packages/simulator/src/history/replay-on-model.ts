@@ -1,9 +1,9 @@
-import { compareShown, compareSnapshot, performAndCompare, performSeen } from './compare-response.js';
-import type { Component } from './independent-components.js';
-import { isInScope } from './watch-scope.js';
-import { describeRecord } from './describe-record.js';
-import type { KnownZxids } from './highest-zxid-timeline.js';
-import type { Placement } from './infer-write-zxids.js';
+import { compareShown, compareSnapshot, performAndCompare, performSeen } from './compare-response.ts';
+import type { Component } from './independent-components.ts';
+import { isInScope } from './watch-scope.ts';
+import { describeRecord } from './describe-record.ts';
+import type { KnownZxids } from './highest-zxid-timeline.ts';
+import type { Placement } from './infer-write-zxids.ts';
 import {
   formatZxidNumber,
   isAnswered,
@@ -13,11 +13,11 @@ import {
   type CreateMode,
   type HistoryRecord,
   type WriteCall,
-} from './record.js';
-import type { ScopeSnapshot } from './scope-snapshot.js';
-import { mayWrite, shownWrites, type ShownWrite } from './writes-revealed-by-stats.js';
-import { touchedBy } from './touched-keys.js';
-import { parentOf, TreeModel, type ModelChange } from './tree-model.js';
+} from './record.ts';
+import type { ScopeSnapshot } from './scope-snapshot.ts';
+import { mayWrite, shownWrites, type ShownWrite } from './writes-revealed-by-stats.ts';
+import { touchedBy } from './touched-keys.ts';
+import { parentOf, TreeModel, type ModelChange } from './tree-model.ts';
 
 export type ReplayVerdict =
   | {

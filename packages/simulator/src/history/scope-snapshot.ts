@@ -1,4 +1,4 @@
-import type { WatchRecord } from './record.js';
+import type { WatchRecord } from './record.ts';
 
 /** The state of a watch's scope at a zxid: a reset, and the record that opened the watch. */
 export interface ScopeSnapshot {

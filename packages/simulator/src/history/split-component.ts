@@ -1,7 +1,7 @@
-import { group, type Component } from './independent-components.js';
-import type { Call, ChildEntry, ChildrenItem } from './record.js';
-import { touchedBy } from './touched-keys.js';
-import { byBytes, childPath, parentOf } from './tree-model.js';
+import { group, type Component } from './independent-components.ts';
+import type { Call, ChildEntry, ChildrenItem } from './record.ts';
+import { touchedBy } from './touched-keys.ts';
+import { byBytes, childPath, parentOf } from './tree-model.ts';
 
 type List = Call & ChildrenItem;
 

@@ -1,5 +1,5 @@
-import type { Call, ReadItem, Step } from './record.js';
-import { childPath, parentOf, REGISTER } from './tree-model.js';
+import type { Call, ReadItem, Step } from './record.ts';
+import { childPath, parentOf, REGISTER } from './tree-model.ts';
 
 /** The parts of the tree that a call depends on or changes. */
 export interface Touched {

@@ -1,4 +1,4 @@
-import type { CreateMode, Value } from './record.js';
+import type { CreateMode, Value } from './record.ts';
 
 /** A znode in the model of the tree against which histories are checked. */
 export interface ModelNode {

@@ -1,8 +1,8 @@
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { checkHistory } from './check-history.js';
-import { formatHistory, parseHistory } from './json-lines.js';
-import { validHistory } from '../testing/history/valid-history.js';
+import { checkHistory } from './check-history.ts';
+import { formatHistory, parseHistory } from './json-lines.ts';
+import { validHistory } from '../testing/history/valid-history.ts';
 
 it.each([0, 10])(
   'checkHistory accepts the histories of a correct cluster, with %i percent of writes unanswered',

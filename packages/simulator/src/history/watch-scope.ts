@@ -1,5 +1,5 @@
-import type { ChangeType, WatchRecord } from './record.js';
-import { parentOf } from './tree-model.js';
+import type { ChangeType, WatchRecord } from './record.ts';
+import { parentOf } from './tree-model.ts';
 
 type Opened = WatchRecord & { readonly event: 'opened' };
 

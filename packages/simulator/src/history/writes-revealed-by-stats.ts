@@ -1,8 +1,8 @@
-import type { Component } from './independent-components.js';
-import type { Placement } from './infer-write-zxids.js';
-import { isAnswered, isUnknown, isWrite, type Call, type HistoryRecord, type Seen, type WriteCall } from './record.js';
-import type { ScopeSnapshot } from './scope-snapshot.js';
-import { childPath, REGISTER } from './tree-model.js';
+import type { Component } from './independent-components.ts';
+import type { Placement } from './infer-write-zxids.ts';
+import { isAnswered, isUnknown, isWrite, type Call, type HistoryRecord, type Seen, type WriteCall } from './record.ts';
+import type { ScopeSnapshot } from './scope-snapshot.ts';
+import { childPath, REGISTER } from './tree-model.ts';
 
 /** A write as a stat reveals it: its zxid and its effect on one znode, but not its caller. */
 export interface ShownWrite {

@@ -1,8 +1,8 @@
 import type { Block, LogWrite, RecoveredLog, ServerId, Zxid } from '@zkl/consensus';
 import type { Result } from '@zkl/state-machine';
-import type { CommittedLog } from '../shared/committed-log.js';
-import type { NodeServer } from './server.js';
-import type { Call } from '../history/record.js';
+import type { CommittedLog } from '../shared/committed-log.ts';
+import type { NodeServer } from './server.ts';
+import type { Call } from '../history/record.ts';
 
 /** What checkers can read of a simulation of consensus nodes with their log stores. */
 export interface NodeView {

@@ -2,14 +2,14 @@ import type { ServerId, Zxid } from '@zkl/consensus';
 import { maxZxid, ZXID_ZERO } from '@zkl/consensus';
 import { encodeCommand, type Command, type Result } from '@zkl/state-machine';
 import type { EventQueue, Random } from '@zkl/testing/virtual-time';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import type { Call } from '../history/record.js';
-import { keyOf } from '../shared/zxid-key.js';
-import { submitRead, submitWrite, type ReadAnswer, type WriteAnswer } from './request-handling.js';
-import type { NodeSettings } from './settings.js';
-import { drawOperation, answeredRead, answeredWrite, type Plan } from './draw-client-call.js';
-import type { ServerRun } from './server-process.js';
-import type { NodeServer } from './server.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import type { Call } from '../history/record.ts';
+import { keyOf } from '../shared/zxid-key.ts';
+import { submitRead, submitWrite, type ReadAnswer, type WriteAnswer } from './request-handling.ts';
+import type { NodeSettings } from './settings.ts';
+import { drawOperation, answeredRead, answeredWrite, type Plan } from './draw-client-call.ts';
+import type { ServerRun } from './server-process.ts';
+import type { NodeServer } from './server.ts';
 
 export interface ClientContext {
   readonly settings: NodeSettings;

@@ -1,22 +1,22 @@
 import { formatZxid, Quorums, sameZxid, type Block, type RecoveredLog, type ServerId, type Zxid } from '@zkl/consensus';
 import type { Result } from '@zkl/state-machine';
 import { Random } from '@zkl/testing/virtual-time';
-import { describeMessage } from '../shared/describe-message.js';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import type { Call } from '../history/record.js';
-import { SimulatedCluster } from '../shared/cluster.js';
-import { CommittedLog } from '../shared/committed-log.js';
-import type { Print } from '../shared/simulation-level.js';
-import type { Events } from '../shared/drive-event-loop.js';
-import { VirtualNetwork } from '../shared/virtual-network.js';
-import type { NodeChecker, NodeCheckerFactory, NodeView } from './checker.js';
-import { NodeFaults } from './faults.js';
-import type { NodeSettings } from './settings.js';
-import { createPlan, readPlan, registerWritePlan, type Plan } from './draw-client-call.js';
-import { NodeClient } from './client.js';
-import { Operator } from './membership-operator.js';
-import { describeVoters, NodeServer, type ServerContext } from './server.js';
-import { SnapshotStream } from './snapshot-stream.js';
+import { describeMessage } from '../shared/describe-message.ts';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import type { Call } from '../history/record.ts';
+import { SimulatedCluster } from '../shared/cluster.ts';
+import { CommittedLog } from '../shared/committed-log.ts';
+import type { Print } from '../shared/simulation-level.ts';
+import type { Events } from '../shared/drive-event-loop.ts';
+import { VirtualNetwork } from '../shared/virtual-network.ts';
+import type { NodeChecker, NodeCheckerFactory, NodeView } from './checker.ts';
+import { NodeFaults } from './faults.ts';
+import type { NodeSettings } from './settings.ts';
+import { createPlan, readPlan, registerWritePlan, type Plan } from './draw-client-call.ts';
+import { NodeClient } from './client.ts';
+import { Operator } from './membership-operator.ts';
+import { describeVoters, NodeServer, type ServerContext } from './server.ts';
+import { SnapshotStream } from './snapshot-stream.ts';
 
 const LAST_CALLS_MAX = 5;
 

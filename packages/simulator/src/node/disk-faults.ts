@@ -1,6 +1,6 @@
 import { decodeRecord, encodeRecord, recordBytesAt } from '@zkl/log-store';
 import type { Random } from '@zkl/testing/virtual-time';
-import type { NodeServer } from './server.js';
+import type { NodeServer } from './server.ts';
 
 const SLOT_BYTES = 64;
 const SECOND_SLOT_AT = 4_096;

@@ -1,9 +1,9 @@
 import type { Command, Result } from '@zkl/state-machine';
 import type { Random } from '@zkl/testing/virtual-time';
-import type { Call, Consistency } from '../history/record.js';
-import { keyOf } from '../shared/zxid-key.js';
-import type { ReadAnswer } from './request-handling.js';
-import type { NodeSettings } from './settings.js';
+import type { Call, Consistency } from '../history/record.ts';
+import { keyOf } from '../shared/zxid-key.ts';
+import type { ReadAnswer } from './request-handling.ts';
+import type { NodeSettings } from './settings.ts';
 
 interface Begun {
   readonly client: string;

@@ -1,11 +1,11 @@
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import { corruptHardState, corruptSomeFile } from './disk-faults.js';
-import type { Operator } from './membership-operator.js';
-import type { NodeFaultWeights, NodeSettings } from './settings.js';
-import type { NodeServer } from './server.js';
-import type { Link } from '../shared/faults.js';
-import { ProcessFaults, type ProcessFaultContext } from '../shared/process-faults.js';
-import { MILD_NETWORK, type VirtualNetwork } from '../shared/virtual-network.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import { corruptHardState, corruptSomeFile } from './disk-faults.ts';
+import type { Operator } from './membership-operator.ts';
+import type { NodeFaultWeights, NodeSettings } from './settings.ts';
+import type { NodeServer } from './server.ts';
+import type { Link } from '../shared/faults.ts';
+import { ProcessFaults, type ProcessFaultContext } from '../shared/process-faults.ts';
+import { MILD_NETWORK, type VirtualNetwork } from '../shared/virtual-network.ts';
 
 type FaultKind = keyof NodeFaultWeights;
 

@@ -13,9 +13,9 @@ import {
   type Zxid,
 } from '@zkl/consensus';
 import { Random, type EventQueue } from '@zkl/testing/virtual-time';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import type { NodeServer } from './server.js';
-import type { NodeSettings } from './settings.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import type { NodeServer } from './server.ts';
+import type { NodeSettings } from './settings.ts';
 
 export interface OperatorContext {
   readonly settings: NodeSettings;

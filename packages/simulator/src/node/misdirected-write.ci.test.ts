@@ -1,8 +1,8 @@
 import { MemoryDisk } from '@zkl/log-store';
 import { expect, it } from 'vitest';
-import { runNodeSeed } from './simulation-level.js';
-import { MisdirectedWrite } from './misdirected-write.js';
-import { WEIGHTS_MAX, type NodeFaultWeights } from './settings.js';
+import { runNodeSeed } from './simulation-level.ts';
+import { MisdirectedWrite } from './misdirected-write.ts';
+import { WEIGHTS_MAX, type NodeFaultWeights } from './settings.ts';
 
 const BEFORE = { epoch: 1, counter: 7 };
 const NO_FAULTS = Object.fromEntries(Object.keys(WEIGHTS_MAX).map((kind) => [kind, 0])) as unknown as NodeFaultWeights;

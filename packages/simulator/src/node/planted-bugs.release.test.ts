@@ -1,4 +1,4 @@
-import { testPlantedBugs } from '../testing/simulation-level-suite.js';
-import { NODE_LEVEL } from './simulation-level.js';
+import { testPlantedBugs } from '../testing/simulation-level-suite.ts';
+import { NODE_LEVEL } from './simulation-level.ts';
 
 testPlantedBugs(NODE_LEVEL);

@@ -1,5 +1,5 @@
-import type { PlantedBug } from '../shared/planted-bug.js';
-import { WEIGHTS_MAX, type NodeFaultWeights, type NodeSettings } from './settings.js';
+import type { PlantedBug } from '../shared/planted-bug.ts';
+import { WEIGHTS_MAX, type NodeFaultWeights, type NodeSettings } from './settings.ts';
 
 const bug = (
   name: string,

@@ -1,7 +1,7 @@
 import type { RefusalReason, ServerId, Zxid } from '@zkl/consensus';
 import type { NodeAnswer, ReadError, RegisterAnswer, Result } from '@zkl/state-machine';
-import type { Consistency } from '../history/record.js';
-import type { ServerRun } from './server-process.js';
+import type { Consistency } from '../history/record.ts';
+import type { ServerRun } from './server-process.ts';
 
 /** A server's response to a write. With `refused` or `redirected`, it was not applied. */
 export type WriteAnswer =

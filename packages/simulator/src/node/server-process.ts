@@ -12,15 +12,15 @@ import {
 import { FileLogStore } from '@zkl/log-store';
 import { ZnodeStateMachine, type Result } from '@zkl/state-machine';
 import type { EventQueue, Random } from '@zkl/testing/virtual-time';
-import { TICK_MS } from '../shared/ticks.js';
-import type { DurableLog } from '../shared/durability-tracker.js';
-import type { SimulatedDisk } from '../shared/simulated-disk.js';
-import { SimulatedClock } from './clock.js';
-import type { NodeSettings } from './settings.js';
-import { NodeTransport } from './transport.js';
-import type { StreamEnd } from './snapshot-stream.js';
-import { WatchedLogStore } from '../shared/observed-log-store.js';
-import { WatchedStateMachine } from './observed-state-machine.js';
+import { TICK_MS } from '../shared/ticks.ts';
+import type { DurableLog } from '../shared/durability-tracker.ts';
+import type { SimulatedDisk } from '../shared/simulated-disk.ts';
+import { SimulatedClock } from './clock.ts';
+import type { NodeSettings } from './settings.ts';
+import { NodeTransport } from './transport.ts';
+import type { StreamEnd } from './snapshot-stream.ts';
+import { WatchedLogStore } from '../shared/observed-log-store.ts';
+import { WatchedStateMachine } from './observed-state-machine.ts';
 
 /** The parts of the simulation that a server's process uses. */
 export interface RunContext {

@@ -12,12 +12,12 @@ import {
 } from '@zkl/consensus';
 import type { DiskOperation } from '@zkl/log-store';
 import type { Result } from '@zkl/state-machine';
-import type { Trace } from '../shared/trace.js';
-import { Violation } from '../shared/violation.js';
-import { DurableLog } from '../shared/durability-tracker.js';
-import { MisdirectedWrite } from './misdirected-write.js';
-import { ServerRun, type RunServer, type RunContext } from './server-process.js';
-import { SimulatedDisk, type WriteOffsets } from '../shared/simulated-disk.js';
+import type { Trace } from '../shared/trace.ts';
+import { Violation } from '../shared/violation.ts';
+import { DurableLog } from '../shared/durability-tracker.ts';
+import { MisdirectedWrite } from './misdirected-write.ts';
+import { ServerRun, type RunServer, type RunContext } from './server-process.ts';
+import { SimulatedDisk, type WriteOffsets } from '../shared/simulated-disk.ts';
 
 /** The parts of the simulation that a server uses, and the events that it reports. */
 export interface ServerContext extends RunContext {

@@ -1,9 +1,9 @@
 import { Random } from '@zkl/testing/virtual-time';
-import { TICK_MS, UNITS_PER_TICK } from '../shared/ticks.js';
-import type { DrawOptions } from '../shared/simulation-level.js';
-import type { DiskTimes } from '../shared/simulated-disk.js';
-import { drawBandwidths } from '../shared/bandwidths.js';
-import type { NetworkSettings } from '../shared/virtual-network.js';
+import { TICK_MS, UNITS_PER_TICK } from '../shared/ticks.ts';
+import type { DrawOptions } from '../shared/simulation-level.ts';
+import type { DiskTimes } from '../shared/simulated-disk.ts';
+import { drawBandwidths } from '../shared/bandwidths.ts';
+import type { NetworkSettings } from '../shared/virtual-network.ts';
 
 /** The relative probability of each kind of fault in a simulation of consensus nodes. */
 export interface NodeFaultWeights {

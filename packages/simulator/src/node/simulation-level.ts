@@ -1,13 +1,13 @@
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import type { Call } from '../history/record.js';
-import { ALL_NODE_CHECKERS } from './checkers/all-checkers.js';
-import { NodeCluster } from './cluster.js';
-import { drawNodeSettings, type NodeSettings } from './settings.js';
-import { PLANTED_NODE_BUGS } from './planted-bugs.js';
-import type { Level, Outcome } from '../shared/simulation-level.js';
-import { withoutOneKind } from '../shared/minimise-settings.js';
-import { runMany, type RunManyOptions, type Totals } from '../shared/run-many.js';
-import { runSeed, type RunOptions, type RunResult } from '../shared/run-seed.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import type { Call } from '../history/record.ts';
+import { ALL_NODE_CHECKERS } from './checkers/all-checkers.ts';
+import { NodeCluster } from './cluster.ts';
+import { drawNodeSettings, type NodeSettings } from './settings.ts';
+import { PLANTED_NODE_BUGS } from './planted-bugs.ts';
+import type { Level, Outcome } from '../shared/simulation-level.ts';
+import { withoutOneKind } from '../shared/minimise-settings.ts';
+import { runMany, type RunManyOptions, type Totals } from '../shared/run-many.ts';
+import { runSeed, type RunOptions, type RunResult } from '../shared/run-seed.ts';
 
 interface NodeOutcome extends Outcome {
   /** The calls and responses that the clients saw. */

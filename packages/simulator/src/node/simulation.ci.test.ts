@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { testLevel } from '../testing/simulation-level-suite.js';
-import { NODE_LEVEL, runNodeSeed } from './simulation-level.js';
+import { testLevel } from '../testing/simulation-level-suite.ts';
+import { NODE_LEVEL, runNodeSeed } from './simulation-level.ts';
 
 testLevel(NODE_LEVEL, {
   twice: [1, 22, 585],

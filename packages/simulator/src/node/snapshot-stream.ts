@@ -1,6 +1,6 @@
 import type { ServerId, SnapshotReader, Zxid } from '@zkl/consensus';
 import type { EventQueue } from '@zkl/testing/virtual-time';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
 
 /** A server's process at one end of a snapshot transfer. */
 export interface StreamEnd {

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { PLANTED_BUGS } from '../core/planted-bugs.js';
-import { PLANTED_NODE_BUGS } from '../node/planted-bugs.js';
-import { PLANTED_WORLD_BUGS } from '../world/planted-bugs.js';
-import { CORE_DESCRIPTIONS, NODE_DESCRIPTIONS, STORY_DESCRIPTIONS, WORLD_DESCRIPTIONS } from './bug-descriptions.js';
+import { PLANTED_BUGS } from '../core/planted-bugs.ts';
+import { PLANTED_NODE_BUGS } from '../node/planted-bugs.ts';
+import { PLANTED_WORLD_BUGS } from '../world/planted-bugs.ts';
+import { CORE_DESCRIPTIONS, NODE_DESCRIPTIONS, STORY_DESCRIPTIONS, WORLD_DESCRIPTIONS } from './bug-descriptions.ts';
 
 it.each([
   { level: 'core', bugs: PLANTED_BUGS, descriptions: CORE_DESCRIPTIONS },

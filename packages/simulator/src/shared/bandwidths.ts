@@ -1,6 +1,6 @@
 import { Random, type EventQueue } from '@zkl/testing/virtual-time';
-import type { Link } from './faults.js';
-import { UNITS_PER_TICK } from './ticks.js';
+import type { Link } from './faults.ts';
+import { UNITS_PER_TICK } from './ticks.ts';
 
 /** Each link draws its bandwidth from `bytesPerTick`. */
 export interface BandwidthSettings {

@@ -1,8 +1,8 @@
 import { EventQueue, UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import { Trace } from './trace.js';
-import { Violation } from './violation.js';
-import type { Print, Run } from './simulation-level.js';
-import type { Events } from './drive-event-loop.js';
+import { Trace } from './trace.ts';
+import { Violation } from './violation.ts';
+import type { Print, Run } from './simulation-level.ts';
+import type { Events } from './drive-event-loop.ts';
 
 /** After the faults have ended, the cluster must recover within 30 simulated seconds. */
 const SETTLE_MS_MAX = 30_000;

@@ -9,7 +9,7 @@ import {
   type Result,
 } from '@zkl/state-machine';
 import { HAS_WRITE_ID, KIND_MASK, KIND_TRANSACTION, type ChangeType, type WatchScope } from '@zkl/wire';
-import { keyOf } from './zxid-key.js';
+import { keyOf } from './zxid-key.ts';
 
 /** A change of a znode in the committed log. Zxids are `epoch * 2^32 + counter`. */
 export interface Change {

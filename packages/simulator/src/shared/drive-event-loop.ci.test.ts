@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { CORE_LEVEL } from '../core/simulation-level.js';
-import { NODE_LEVEL } from '../node/simulation-level.js';
-import { WORLD_LEVEL } from '../world/simulation-level.js';
-import { runEvents, runEventsAtOnce } from './drive-event-loop.js';
-import { prepareSeed, runSeed } from './run-seed.js';
+import { CORE_LEVEL } from '../core/simulation-level.ts';
+import { NODE_LEVEL } from '../node/simulation-level.ts';
+import { WORLD_LEVEL } from '../world/simulation-level.ts';
+import { runEvents, runEventsAtOnce } from './drive-event-loop.ts';
+import { prepareSeed, runSeed } from './run-seed.ts';
 
 /** Settings without random faults. */
 const QUIET = { servers: 3, faultEvery: 0 };

@@ -1,5 +1,5 @@
 import { compareZxid, endOf, minZxid, ZXID_ZERO, type HardState, type LogWrite, type Zxid } from '@zkl/consensus';
-import { keyOf } from './zxid-key.js';
+import { keyOf } from './zxid-key.ts';
 
 /** Tracks what a log store has reported as durable, which it must recover after any crash. */
 export class DurableLog {

@@ -10,7 +10,7 @@ import {
   type ServerId,
   type Zxid,
 } from '@zkl/consensus';
-import { keyOf } from './zxid-key.js';
+import { keyOf } from './zxid-key.ts';
 
 /** What the disk of a server that may vote holds durably. */
 export interface VotingDisk {

@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { Random } from '@zkl/testing/virtual-time';
-import type { Trace } from './trace.js';
+import type { Trace } from './trace.ts';
 
 /** One direction of the simulated network between two servers or clients. */
 export type Link = readonly [from: number, to: number];

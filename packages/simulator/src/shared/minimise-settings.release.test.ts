@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { CORE_LEVEL } from '../core/simulation-level.js';
-import { NODE_LEVEL } from '../node/simulation-level.js';
-import { minimise } from './minimise-settings.js';
-import { runSeed } from './run-seed.js';
+import { CORE_LEVEL } from '../core/simulation-level.ts';
+import { NODE_LEVEL } from '../node/simulation-level.ts';
+import { minimise } from './minimise-settings.ts';
+import { runSeed } from './run-seed.ts';
 
 const options = { plantedBugs: new Set(['edge-reads-without-barrier']), members: false };
 

@@ -1,5 +1,5 @@
-import type { CommonSettings, DrawOptions, Level, Outcome, Run } from './simulation-level.js';
-import { runSeed } from './run-seed.js';
+import type { CommonSettings, DrawOptions, Level, Outcome, Run } from './simulation-level.ts';
+import { runSeed } from './run-seed.ts';
 
 /**
  * Makes a failing seed's settings milder, one at a time, for as long as the same property is still

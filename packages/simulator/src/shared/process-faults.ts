@@ -1,6 +1,6 @@
-import type { DiskTimes, SimulatedDisk } from './simulated-disk.js';
-import { UNITS_PER_TICK } from './ticks.js';
-import { Faults, type FaultSettings, type FaultContext, type FaultyServer, type Link } from './faults.js';
+import type { DiskTimes, SimulatedDisk } from './simulated-disk.ts';
+import { UNITS_PER_TICK } from './ticks.ts';
+import { Faults, type FaultSettings, type FaultContext, type FaultyServer, type Link } from './faults.ts';
 
 /** A simulated server with a process and a file system. */
 export interface ProcessServer extends FaultyServer {

@@ -1,5 +1,5 @@
-import type { PlantedBug } from './planted-bug.js';
-import type { CommonSettings, LevelName } from './simulation-level.js';
+import type { PlantedBug } from './planted-bug.ts';
+import type { CommonSettings, LevelName } from './simulation-level.ts';
 
 /** The command that replays a seed and prints its trace. */
 export function describeAgain(

@@ -1,6 +1,6 @@
-import type { CommonSettings, Level, Outcome, Run } from './simulation-level.js';
-import type { PlantedBug } from './planted-bug.js';
-import { runSeed, runSeedAtOnce, type RunOptions, type RunResult } from './run-seed.js';
+import type { CommonSettings, Level, Outcome, Run } from './simulation-level.ts';
+import type { PlantedBug } from './planted-bug.ts';
+import { runSeed, runSeedAtOnce, type RunOptions, type RunResult } from './run-seed.ts';
 
 export interface RunManyOptions<S, O extends Outcome = Outcome> extends RunOptions<S> {
   /** The first seed to run. The following seeds are consecutive numbers. */

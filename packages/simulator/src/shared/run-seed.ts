@@ -1,6 +1,6 @@
-import { switchPlantedBugs } from './planted-switches.js';
-import type { CommonSettings, DrawOptions, Level, Outcome, Print, Run, SeedRunner } from './simulation-level.js';
-import { runEvents, runEventsAtOnce } from './drive-event-loop.js';
+import { switchPlantedBugs } from './planted-switches.ts';
+import type { CommonSettings, DrawOptions, Level, Outcome, Print, Run, SeedRunner } from './simulation-level.ts';
+import { runEvents, runEventsAtOnce } from './drive-event-loop.ts';
 
 export interface RunOptions<S> extends DrawOptions<S> {
   readonly print?: Print | undefined;

@@ -1,7 +1,7 @@
-import type { PlantedBug } from './planted-bug.js';
-import type { Events } from './drive-event-loop.js';
-import type { HistoryRecord } from '../history/record.js';
-import type { Trace } from './trace.js';
+import type { PlantedBug } from './planted-bug.ts';
+import type { Events } from './drive-event-loop.ts';
+import type { HistoryRecord } from '../history/record.ts';
+import type { Trace } from './trace.ts';
 
 export type LevelName = 'core' | 'node' | 'world';
 

@@ -1,5 +1,5 @@
 import type { EventQueue } from '@zkl/testing/virtual-time';
-import { UNITS_PER_TICK } from './ticks.js';
+import { UNITS_PER_TICK } from './ticks.ts';
 
 /**
  * The trace of a simulation: a hash of all events, and optionally readable lines. Two simulations

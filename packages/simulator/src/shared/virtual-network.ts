@@ -1,7 +1,7 @@
 import type { Envelope, Message, ServerId } from '@zkl/consensus';
 import type { EventQueue, Random } from '@zkl/testing/virtual-time';
-import { Bandwidths, type BandwidthSettings, type SendQueue } from './bandwidths.js';
-import type { Link } from './faults.js';
+import { Bandwidths, type BandwidthSettings, type SendQueue } from './bandwidths.ts';
+import type { Link } from './faults.ts';
 
 /** How the network behaves. Times are in units of virtual time. */
 export interface NetworkSettings {

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
-import { formatHistory } from '../history/json-lines.js';
-import { LAB_URL, stormFragment } from './lab-link.js';
-import type { CommonSettings, DrawOptions, Level, LevelName, Outcome, Run } from './simulation-level.js';
-import { minimise } from './minimise-settings.js';
-import type { PlantedBug } from './planted-bug.js';
+import { formatHistory } from '../history/json-lines.ts';
+import { LAB_URL, stormFragment } from './lab-link.ts';
+import type { CommonSettings, DrawOptions, Level, LevelName, Outcome, Run } from './simulation-level.ts';
+import { minimise } from './minimise-settings.ts';
+import type { PlantedBug } from './planted-bug.ts';
 import {
   cpuSeconds,
   describeAgain,
@@ -11,9 +11,9 @@ import {
   describePlanted,
   describeSettings,
   describeUndecided,
-} from './report.js';
-import { runMany, searchFor } from './run-many.js';
-import { runSeed, type RunResult } from './run-seed.js';
+} from './report.ts';
+import { runMany, searchFor } from './run-many.ts';
+import { runSeed, type RunResult } from './run-seed.ts';
 
 /** The command-line options of `npm run vopr`, which runs the simulator. */
 export interface Flags {

@@ -1,10 +1,10 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
-import type { CommonSettings, Level, Outcome, Run } from '../shared/simulation-level.js';
-import { describeAgain } from '../shared/report.js';
-import { runMany, searchFor } from '../shared/run-many.js';
-import { runSeed } from '../shared/run-seed.js';
+import type { CommonSettings, Level, Outcome, Run } from '../shared/simulation-level.ts';
+import { describeAgain } from '../shared/report.ts';
+import { runMany, searchFor } from '../shared/run-many.ts';
+import { runSeed } from '../shared/run-seed.ts';
 
 export interface LevelTest {
   /** Seeds that are run twice, to check that they are deterministic. */

@@ -1,5 +1,5 @@
-import type { ClientMessage, ServerMessage } from './call-messages.js';
-import type { Party } from './network.js';
+import type { ClientMessage, ServerMessage } from './call-messages.ts';
+import type { Party } from './network.ts';
 
 /** Intercepts the messages of a client's channel, and may change them. */
 export interface ChannelHooks {

@@ -1,8 +1,8 @@
-import type { SimulatedDisk } from '../shared/simulated-disk.js';
-import { Violation } from '../shared/violation.js';
-import { isFormatUnknown, PRESENT_RELEASE } from './simulated-releases.js';
-import type { WorldServerContext } from './server-context.js';
-import type { Misconfiguration } from './common-server-options.js';
+import type { SimulatedDisk } from '../shared/simulated-disk.ts';
+import { Violation } from '../shared/violation.ts';
+import { isFormatUnknown, PRESENT_RELEASE } from './simulated-releases.ts';
+import type { WorldServerContext } from './server-context.ts';
+import type { Misconfiguration } from './common-server-options.ts';
 
 const EXPECTED_OF_A_BAD_DISK = new Set(['DISK', 'DISK_FULL', 'DAMAGE']);
 /** A join is refused while the cluster waits before it raises its feature level. */

@@ -1,7 +1,7 @@
 import type { Block, LogWrite } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { WatchStep } from '@zkl/client-sdk';
-import type { CommittedLog, SessionLifetime } from '../shared/committed-log.js';
+import type { CommittedLog, SessionLifetime } from '../shared/committed-log.ts';
 import type {
   CallRecord,
   HoldRecord,
@@ -9,11 +9,11 @@ import type {
   SessionRecord,
   WatchRecord,
   WorkerRecord,
-} from './checker-records.js';
-import type { WorldHistory } from './client-history.js';
-import type { MemberLists } from './member-list-tracker.js';
-import type { WorldServer } from './server.js';
-import type { ZooKeeperChecker } from './zookeeper-records.js';
+} from './checker-records.ts';
+import type { WorldHistory } from './client-history.ts';
+import type { MemberLists } from './member-list-tracker.ts';
+import type { WorldServer } from './server.ts';
+import type { ZooKeeperChecker } from './zookeeper-records.ts';
 
 /** The state of a simulation run that checkers can read. */
 export interface WorldView {

@@ -1,8 +1,8 @@
 import type { WatchStep } from '@zkl/client-sdk';
-import type { HistoryRecord } from '../history/record.js';
-import type { CommittedLog } from '../shared/committed-log.js';
-import { textOf } from '../shared/committed-log.js';
-import type { WatchRecord } from './checker-records.js';
+import type { HistoryRecord } from '../history/record.ts';
+import type { CommittedLog } from '../shared/committed-log.ts';
+import { textOf } from '../shared/committed-log.ts';
+import type { WatchRecord } from './checker-records.ts';
 
 /** The parent of the ephemeral znodes that simulated clients create. */
 const EPHEMERALS = '/e/';

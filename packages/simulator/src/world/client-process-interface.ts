@@ -1,5 +1,5 @@
-import type { Party } from './network.js';
-import type { SuspendableProcess } from './suspendable-process.js';
+import type { Party } from './network.ts';
+import type { SuspendableProcess } from './suspendable-process.ts';
 
 /** The process of a native client or a ZooKeeper client, as a simulation and its faults see it. */
 export interface ClientProgram {

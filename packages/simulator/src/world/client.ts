@@ -1,20 +1,20 @@
 import type { Client, Session } from '@zkl/client-sdk';
 import { createClientOver } from '@zkl/client-sdk/internal/channels';
 import type { Machine, Random } from '@zkl/testing/virtual-time';
-import type { Trace } from '../shared/trace.js';
-import type { CommittedLog } from '../shared/committed-log.js';
-import type { ChannelHooks } from './channel-hooks.js';
-import { SimulatedChannel } from './simulated-channel.js';
-import type { CallServer } from './server-connection.js';
-import type { CallRecord, HoldRecord, SessionRecord, WatchRecord, WorkerRecord } from './checker-records.js';
+import type { Trace } from '../shared/trace.ts';
+import type { CommittedLog } from '../shared/committed-log.ts';
+import type { ChannelHooks } from './channel-hooks.ts';
+import { SimulatedChannel } from './simulated-channel.ts';
+import type { CallServer } from './server-connection.ts';
+import type { CallRecord, HoldRecord, SessionRecord, WatchRecord, WorkerRecord } from './checker-records.ts';
 import type { WatchStep } from '@zkl/client-sdk';
-import { CLIENTS_FROM, type Party, type WorldNetwork } from './network.js';
-import type { WorldHistory } from './client-history.js';
-import { KnownAddresses } from './known-addresses.js';
-import { addressOf } from './common-server-options.js';
-import type { WorldSettings } from './settings.js';
-import { plantInChannel } from './planted-channel.js';
-import { SuspendableProcess } from './suspendable-process.js';
+import { CLIENTS_FROM, type Party, type WorldNetwork } from './network.ts';
+import type { WorldHistory } from './client-history.ts';
+import { KnownAddresses } from './known-addresses.ts';
+import { addressOf } from './common-server-options.ts';
+import type { WorldSettings } from './settings.ts';
+import { plantInChannel } from './planted-channel.ts';
+import { SuspendableProcess } from './suspendable-process.ts';
 
 /** The workload of a simulated client. */
 interface Program {

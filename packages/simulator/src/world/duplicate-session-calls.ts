@@ -1,6 +1,6 @@
 import { UNITS_PER_MS, type Machine } from '@zkl/testing/virtual-time';
-import type { ChannelHooks } from './channel-hooks.js';
-import type { WorldServer } from './server.js';
+import type { ChannelHooks } from './channel-hooks.ts';
+import type { WorldServer } from './server.ts';
 
 const REPEAT_RATE = 0.2;
 

@@ -1,7 +1,7 @@
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { drawLiveness } from '../shared/liveness/settings.js';
-import { runWorldSeed } from './simulation-level.js';
+import { drawLiveness } from '../shared/liveness/settings.ts';
+import { runWorldSeed } from './simulation-level.ts';
 
 const DEFAULT_TIMING = { electionTimeoutMs: 500, heartbeatMs: 100, leaderGraceMs: 1_500 };
 

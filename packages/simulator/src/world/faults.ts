@@ -1,12 +1,12 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import { ProcessFaults, type ProcessFault, type ProcessFaultContext } from '../shared/process-faults.js';
-import type { Link } from '../shared/faults.js';
-import type { SessionRecord } from './checker-records.js';
-import type { ClientProgram } from './client-process-interface.js';
-import { CLIENTS_FROM, type Party, type Wire, type WorldNetwork } from './network.js';
-import type { Machines } from './members/machines.js';
-import type { WorldServer } from './server.js';
-import type { WorldFaultWeights, WorldSettings } from './settings.js';
+import { ProcessFaults, type ProcessFault, type ProcessFaultContext } from '../shared/process-faults.ts';
+import type { Link } from '../shared/faults.ts';
+import type { SessionRecord } from './checker-records.ts';
+import type { ClientProgram } from './client-process-interface.ts';
+import { CLIENTS_FROM, type Party, type Wire, type WorldNetwork } from './network.ts';
+import type { Machines } from './members/machines.ts';
+import type { WorldServer } from './server.ts';
+import type { WorldFaultWeights, WorldSettings } from './settings.ts';
 
 type FaultKind = keyof WorldFaultWeights;
 

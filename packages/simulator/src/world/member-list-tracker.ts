@@ -1,7 +1,7 @@
 import { endOf, type Block, type LogWrite, type Member, type MemberList, type ServerId } from '@zkl/consensus';
-import { keyOf } from '../shared/zxid-key.js';
-import type { WorldServer } from './server.js';
-import { addressOf } from './common-server-options.js';
+import { keyOf } from '../shared/zxid-key.ts';
+import type { WorldServer } from './server.ts';
+import { addressOf } from './common-server-options.ts';
 
 /**
  * Tracks the member lists of a run: the committed ones, and those that may still be committed. It

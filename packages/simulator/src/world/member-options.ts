@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { CreateServerOptions } from '@zkl/server/testing';
-import { addressOf, sharedOptions } from './common-server-options.js';
+import { addressOf, sharedOptions } from './common-server-options.ts';
 
 /** How the operator has configured the server on one machine. */
 export interface Placement {

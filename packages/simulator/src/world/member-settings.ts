@@ -1,6 +1,6 @@
 import { Random, UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import type { WorldBounds } from './random-buffer-limits.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import type { WorldBounds } from './random-buffer-limits.ts';
 
 /** The simulated operator's actions. `scale` resizes a StatefulSet, and excludes most others. */
 export type MemberAction =

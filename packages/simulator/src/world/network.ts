@@ -1,6 +1,6 @@
 import type { Machine, Random, VirtualProcess } from '@zkl/testing/virtual-time';
-import { Bandwidths, type BandwidthSettings, type OnPart, type SendQueue } from '../shared/bandwidths.js';
-import type { Link } from '../shared/faults.js';
+import { Bandwidths, type BandwidthSettings, type OnPart, type SendQueue } from '../shared/bandwidths.ts';
+import type { Link } from '../shared/faults.ts';
 
 /** Identifies a network endpoint. Servers start at 1, and clients at `CLIENTS_FROM`. */
 export type Party = number;

@@ -1,6 +1,6 @@
 import type { Block, StateMachine } from '@zkl/consensus';
 import type { Result } from '@zkl/state-machine';
-import { plantInBlock } from './planted-state.js';
+import { plantInBlock } from './planted-state.ts';
 
 export interface StateEvents {
   onApplied(block: Block): void;

@@ -2,15 +2,15 @@ import { hasForgotten, ZXID_ZERO, type HardState, type Remembered, joinOperation
 import { MemoryDisk, FileLogStore } from '@zkl/log-store';
 import { Random, UNITS_PER_MS, type Machine } from '@zkl/testing/virtual-time';
 import { encodeCommand, HISTORY_ID_BYTES, type Command } from '@zkl/wire';
-import type { CommittedLog } from '../shared/committed-log.js';
-import type { WorldClient } from './client.js';
-import type { WorldFaults } from './faults.js';
-import type { WorldMembers } from './members/world-members.js';
-import type { WorldNetwork } from './network.js';
-import type { WorldServer } from './server.js';
-import type { OperatorError, WorldSettings } from './settings.js';
-import { idsUpTo, type Misconfiguration } from './common-server-options.js';
-import type { WorldReleases } from './upgrades.js';
+import type { CommittedLog } from '../shared/committed-log.ts';
+import type { WorldClient } from './client.ts';
+import type { WorldFaults } from './faults.ts';
+import type { WorldMembers } from './members/world-members.ts';
+import type { WorldNetwork } from './network.ts';
+import type { WorldServer } from './server.ts';
+import type { OperatorError, WorldSettings } from './settings.ts';
+import { idsUpTo, type Misconfiguration } from './common-server-options.ts';
+import type { WorldReleases } from './upgrades.ts';
 
 export interface OperatorErrorContext {
   readonly settings: WorldSettings;

@@ -1,4 +1,4 @@
-import { testPlantedBugs } from '../testing/simulation-level-suite.js';
-import { WORLD_LEVEL } from './simulation-level.js';
+import { testPlantedBugs } from '../testing/simulation-level-suite.ts';
+import { WORLD_LEVEL } from './simulation-level.ts';
 
 testPlantedBugs(WORLD_LEVEL);

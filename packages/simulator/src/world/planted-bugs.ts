@@ -1,10 +1,10 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
-import type { PlantedBug } from '../shared/planted-bug.js';
-import { USUAL_BOUNDS } from './random-buffer-limits.js';
-import type { PermitSettings } from './semaphore-settings.js';
-import { only, type WorldSettings } from './settings.js';
-import type { ZooKeeperSettings } from './zookeeper-settings.js';
+import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.ts';
+import type { PlantedBug } from '../shared/planted-bug.ts';
+import { USUAL_BOUNDS } from './random-buffer-limits.ts';
+import type { PermitSettings } from './semaphore-settings.ts';
+import { only, type WorldSettings } from './settings.ts';
+import type { ZooKeeperSettings } from './zookeeper-settings.ts';
 
 /** A deliberate bug in sessions, watches, retries, transactions or recipes. */
 export interface PlantedWorldBug extends PlantedBug {

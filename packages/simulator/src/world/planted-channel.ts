@@ -7,10 +7,10 @@ import {
   type WatchBatch,
 } from '@zkl/protocol';
 import type { Random } from '@zkl/testing/virtual-time';
-import type { ClientMessage, ServerMessage } from './call-messages.js';
-import type { ChannelHooks } from './channel-hooks.js';
-import { WithoutClusterUuid, WithoutFields } from './planted-identity.js';
-import type { Party } from './network.js';
+import type { ClientMessage, ServerMessage } from './call-messages.ts';
+import type { ChannelHooks } from './channel-hooks.ts';
+import { WithoutClusterUuid, WithoutFields } from './planted-identity.ts';
+import type { Party } from './network.ts';
 
 const NONE: ChannelHooks = { onMessage: (_, message) => message, onSend: (_, message) => message };
 

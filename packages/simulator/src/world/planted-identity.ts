@@ -3,8 +3,8 @@ import { splitOperations, type EpochMark, type LogStore, type LogWrite } from '@
 import { ClusterService, ZnodeService, SessionService, WatchService } from '@zkl/protocol';
 import type { ServerDependencies } from '@zkl/server/testing';
 import { decodeCommand } from '@zkl/wire';
-import type { ClientMessage, ServerMessage } from './call-messages.js';
-import type { ChannelHooks } from './channel-hooks.js';
+import type { ClientMessage, ServerMessage } from './call-messages.ts';
+import type { ChannelHooks } from './channel-hooks.ts';
 
 const STORE_SWITCHES = ['id-told-before-it-is-committed', 'snapshot-without-its-id', 'marks-without-time'];
 

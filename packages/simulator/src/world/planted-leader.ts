@@ -1,6 +1,6 @@
 import { UNITS_PER_MS, type Machine } from '@zkl/testing/virtual-time';
-import type { CommittedLog } from '../shared/committed-log.js';
-import type { WorldServer } from './server.js';
+import type { CommittedLog } from '../shared/committed-log.ts';
+import type { WorldServer } from './server.ts';
 
 const POLL_MS = 20;
 

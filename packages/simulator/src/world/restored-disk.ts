@@ -3,8 +3,8 @@ import { FileLogStore, MemoryDisk, type RestoredData } from '@zkl/log-store';
 import { bootstrapRestoredData, resolveOptions } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Random } from '@zkl/testing/virtual-time';
-import type { WorldSettings } from './settings.js';
-import { sharedOptions } from './common-server-options.js';
+import type { WorldSettings } from './settings.ts';
+import { sharedOptions } from './common-server-options.ts';
 
 interface Restore {
   readonly serverId: ServerId;

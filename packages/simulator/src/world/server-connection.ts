@@ -1,8 +1,8 @@
 import type { ConnectError } from '@connectrpc/connect';
 import { refusalOf, type CallAnswer, type RpcCalls, type RpcStream, type RpcStreamEvents } from '@zkl/server/testing';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import { sizeOf, type ClientMessage, type ServerMessage } from './call-messages.js';
-import type { Party, Wire } from './network.js';
+import { sizeOf, type ClientMessage, type ServerMessage } from './call-messages.ts';
+import type { Party, Wire } from './network.ts';
 
 /** The parts of a simulated server that a client's connection to it uses. */
 export interface CallServer {

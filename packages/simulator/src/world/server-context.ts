@@ -1,9 +1,9 @@
 import type { Block, LogWrite } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Machine } from '@zkl/testing/virtual-time';
-import type { Trace } from '../shared/trace.js';
-import type { WorldNetwork } from './network.js';
-import type { WorldSettings } from './settings.js';
+import type { Trace } from '../shared/trace.ts';
+import type { WorldNetwork } from './network.ts';
+import type { WorldSettings } from './settings.ts';
 
 /** The events that a server reports to the simulation. */
 export interface WorldServerEvents<Server> {

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import type { ServerDependencies } from '@zkl/server/testing';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import { hostOf, PORT } from './common-server-options.js';
-import { SimulatedSocket } from './simulated-socket.js';
-import type { WorldBounds } from './random-buffer-limits.js';
-import type { Party, WorldNetwork } from './network.js';
+import { hostOf, PORT } from './common-server-options.ts';
+import { SimulatedSocket } from './simulated-socket.ts';
+import type { WorldBounds } from './random-buffer-limits.ts';
+import type { Party, WorldNetwork } from './network.ts';
 
 /** A process that uses TCP sockets: a server or a ZooKeeper client. */
 export interface NetworkNode {

@@ -1,10 +1,10 @@
 import type { ServerId } from '@zkl/consensus';
 import type { LogFields, Logger } from '@zkl/server';
 import type { CreateServerOptions } from '@zkl/server/testing';
-import type { Trace } from '../shared/trace.js';
-import { placementOptions, type Placement } from './member-options.js';
-import type { WorldServerContext } from './server-context.js';
-import { sharedOptions, type Misconfiguration } from './common-server-options.js';
+import type { Trace } from '../shared/trace.ts';
+import { placementOptions, type Placement } from './member-options.ts';
+import type { WorldServerContext } from './server-context.ts';
+import { sharedOptions, type Misconfiguration } from './common-server-options.ts';
 
 interface ConfiguredServer {
   readonly id: number;

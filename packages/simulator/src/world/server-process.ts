@@ -2,8 +2,8 @@ import type { Zxid } from '@zkl/consensus';
 import type { RpcCalls, ServerOptions, ZklServer } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import type { CallServer } from './server-connection.js';
-import type { WorldSettings } from './settings.js';
+import type { CallServer } from './server-connection.ts';
+import type { WorldSettings } from './settings.ts';
 
 /** One process of the production server, from its start to its exit. */
 export class ServerProcess implements CallServer {

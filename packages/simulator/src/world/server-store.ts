@@ -1,10 +1,10 @@
 import { FileLogStore } from '@zkl/log-store';
 import type { Random } from '@zkl/testing/virtual-time';
-import type { SimulatedDisk } from '../shared/simulated-disk.js';
-import { WatchedLogStore, type LogStoreEvents } from '../shared/observed-log-store.js';
-import { plantInStore } from './planted-identity.js';
-import { PRESENT_RELEASE, PreviousReleaseStore } from './simulated-releases.js';
-import type { WorldSettings } from './settings.js';
+import type { SimulatedDisk } from '../shared/simulated-disk.ts';
+import { WatchedLogStore, type LogStoreEvents } from '../shared/observed-log-store.ts';
+import { plantInStore } from './planted-identity.ts';
+import { PRESENT_RELEASE, PreviousReleaseStore } from './simulated-releases.ts';
+import type { WorldSettings } from './settings.ts';
 
 interface StoreParts {
   readonly disk: SimulatedDisk;

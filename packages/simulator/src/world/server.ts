@@ -4,21 +4,21 @@ import { createServerIn, type ServerDependencies, type ZklServer } from '@zkl/se
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import { VirtualProcess } from '@zkl/testing/virtual-time';
 import * as zookeeper from '@zkl/zookeeper';
-import { DurableLog } from '../shared/durability-tracker.js';
-import { SimulatedDisk } from '../shared/simulated-disk.js';
-import type { WatchedLogStore } from '../shared/observed-log-store.js';
-import type { Placement } from './member-options.js';
-import { ObservedState } from './observed-state-machine.js';
-import { PRESENT_RELEASE, PREVIOUS_RELEASE } from './simulated-releases.js';
-import { makeServerStore } from './server-store.js';
-import { withSmallLimits, ServerProcess } from './server-process.js';
-import { networkOf } from './server-network.js';
-import { checkExit } from './check-server-exit.js';
-import { optionsOf } from './server-options.js';
-import type { Misconfiguration } from './common-server-options.js';
-import { plantInEndpoint } from './planted-endpoint.js';
-import { plantInWitness } from './planted-identity.js';
-import type { WorldServerContext } from './server-context.js';
+import { DurableLog } from '../shared/durability-tracker.ts';
+import { SimulatedDisk } from '../shared/simulated-disk.ts';
+import type { WatchedLogStore } from '../shared/observed-log-store.ts';
+import type { Placement } from './member-options.ts';
+import { ObservedState } from './observed-state-machine.ts';
+import { PRESENT_RELEASE, PREVIOUS_RELEASE } from './simulated-releases.ts';
+import { makeServerStore } from './server-store.ts';
+import { withSmallLimits, ServerProcess } from './server-process.ts';
+import { networkOf } from './server-network.ts';
+import { checkExit } from './check-server-exit.ts';
+import { optionsOf } from './server-options.ts';
+import type { Misconfiguration } from './common-server-options.ts';
+import { plantInEndpoint } from './planted-endpoint.ts';
+import { plantInWitness } from './planted-identity.ts';
+import type { WorldServerContext } from './server-context.ts';
 
 /** One simulated server. Its disk persists, while its process can be killed and restarted. */
 export class WorldServer {

@@ -1,9 +1,9 @@
 import { isZklError } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { Random } from '@zkl/testing/virtual-time';
-import { showZxid } from './checker.js';
-import type { WorldClient } from './client.js';
-import type { WorldServer } from './server.js';
+import { showZxid } from './checker.ts';
+import type { WorldClient } from './client.ts';
+import type { WorldServer } from './server.ts';
 
 /**
  * An operator who ends random sessions with `Inspector.endSession`, until the client is killed. The

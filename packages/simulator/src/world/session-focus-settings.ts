@@ -9,8 +9,8 @@
  * - A slow client (seeds 19, 39, 59 and so on): see `slow-client.ts`.
  */
 import { Random, UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import { USUAL_BOUNDS } from './random-buffer-limits.js';
-import { drawWorldSettings, only, type DrawWorldOptions, type WorldFocus, type WorldSettings } from './settings.js';
+import { USUAL_BOUNDS } from './random-buffer-limits.ts';
+import { drawWorldSettings, only, type DrawWorldOptions, type WorldFocus, type WorldSettings } from './settings.ts';
 
 /** Of this many consecutive seeds, one has each focus. */
 const PERIOD = 20;

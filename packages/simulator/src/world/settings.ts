@@ -1,18 +1,18 @@
 import { Random } from '@zkl/testing/virtual-time';
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import { drawBandwidths } from '../shared/bandwidths.js';
-import type { DiskTimes } from '../shared/simulated-disk.js';
-import type { DrawOptions } from '../shared/simulation-level.js';
-import { drawLiveness, LIVENESS_SIZES, type LivenessSettings } from '../shared/liveness/settings.js';
-import { drawWorldBounds, USUAL_BOUNDS, type WorldBounds } from './random-buffer-limits.js';
-import { drawWorldMembers, type WorldMemberSettings } from './member-settings.js';
-import type { WorldNetworkSettings } from './network.js';
-import { drawLeases, type LeaseSettings } from './lease-settings.js';
-import { drawPartitions, type PartitionSettings } from './partition-settings.js';
-import { drawPermits, type PermitSettings } from './semaphore-settings.js';
-import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
-import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper-settings.js';
-import { drawWork, type WorkSettings } from './work-budget-settings.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import { drawBandwidths } from '../shared/bandwidths.ts';
+import type { DiskTimes } from '../shared/simulated-disk.ts';
+import type { DrawOptions } from '../shared/simulation-level.ts';
+import { drawLiveness, LIVENESS_SIZES, type LivenessSettings } from '../shared/liveness/settings.ts';
+import { drawWorldBounds, USUAL_BOUNDS, type WorldBounds } from './random-buffer-limits.ts';
+import { drawWorldMembers, type WorldMemberSettings } from './member-settings.ts';
+import type { WorldNetworkSettings } from './network.ts';
+import { drawLeases, type LeaseSettings } from './lease-settings.ts';
+import { drawPartitions, type PartitionSettings } from './partition-settings.ts';
+import { drawPermits, type PermitSettings } from './semaphore-settings.ts';
+import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.ts';
+import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper-settings.ts';
+import { drawWork, type WorkSettings } from './work-budget-settings.ts';
 
 /** The relative probability of each kind of fault in a simulation of whole servers and clients. */
 export interface WorldFaultWeights {

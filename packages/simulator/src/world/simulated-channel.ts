@@ -15,9 +15,9 @@ import type {
   UnaryResult,
 } from '@zkl/client-sdk/internal/channels';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import { sizeOf, type ClientMessage, type ServerMessage } from './call-messages.js';
-import { ServerConnection, type CallServer } from './server-connection.js';
-import type { Party, Wire, WorldNetwork } from './network.js';
+import { sizeOf, type ClientMessage, type ServerMessage } from './call-messages.ts';
+import { ServerConnection, type CallServer } from './server-connection.ts';
+import type { Party, Wire, WorldNetwork } from './network.ts';
 
 /** The same connect timeout as in the SDK's real channel. */
 const CONNECT_TIMEOUT_MS = 5_000;

@@ -1,7 +1,7 @@
 import type { LogStore, RecoveredLog } from '@zkl/consensus';
 import { LogStoreError } from '@zkl/log-store';
 import { LEVEL_MAX } from '@zkl/wire';
-import { WatchedLogStore } from '../shared/observed-log-store.js';
+import { WatchedLogStore } from '../shared/observed-log-store.ts';
 
 /** A simulated release is the highest feature level that it supports. */
 export const PRESENT_RELEASE = LEVEL_MAX;

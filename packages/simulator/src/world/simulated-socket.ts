@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import type { WorldBounds } from './random-buffer-limits.js';
-import type { Party, Wire, WireEnd, WorldNetwork } from './network.js';
+import type { WorldBounds } from './random-buffer-limits.ts';
+import type { Party, Wire, WireEnd, WorldNetwork } from './network.ts';
 
 /** The sizes of a socket's send buffer and receive buffer. */
 type SocketBounds = Pick<WorldBounds, 'socketBytesMax' | 'receivedBytesMax'>;

@@ -1,17 +1,17 @@
-import { UNITS_PER_TICK } from '../shared/ticks.js';
-import type { HistoryRecord } from '../history/record.js';
-import type { Level, Outcome } from '../shared/simulation-level.js';
-import { milderLiveness } from '../shared/liveness/settings.js';
-import { withoutOneKind } from '../shared/minimise-settings.js';
-import { runMany, type RunManyOptions, type Totals } from '../shared/run-many.js';
-import { runSeed, type RunOptions, type RunResult } from '../shared/run-seed.js';
-import { ALL_WORLD_CHECKERS } from './checkers/all-checkers.js';
-import { PLANTED_WORLD_BUGS } from './planted-bugs.js';
-import { USUAL_BOUNDS } from './random-buffer-limits.js';
-import type { CallRecord } from './checker-records.js';
-import { drawWithFocus } from './session-focus-settings.js';
-import type { WorldSettings } from './settings.js';
-import { WorldCluster } from './cluster.js';
+import { UNITS_PER_TICK } from '../shared/ticks.ts';
+import type { HistoryRecord } from '../history/record.ts';
+import type { Level, Outcome } from '../shared/simulation-level.ts';
+import { milderLiveness } from '../shared/liveness/settings.ts';
+import { withoutOneKind } from '../shared/minimise-settings.ts';
+import { runMany, type RunManyOptions, type Totals } from '../shared/run-many.ts';
+import { runSeed, type RunOptions, type RunResult } from '../shared/run-seed.ts';
+import { ALL_WORLD_CHECKERS } from './checkers/all-checkers.ts';
+import { PLANTED_WORLD_BUGS } from './planted-bugs.ts';
+import { USUAL_BOUNDS } from './random-buffer-limits.ts';
+import type { CallRecord } from './checker-records.ts';
+import { drawWithFocus } from './session-focus-settings.ts';
+import type { WorldSettings } from './settings.ts';
+import { WorldCluster } from './cluster.ts';
 
 interface WorldOutcome extends Outcome {
   readonly calls: readonly CallRecord[];

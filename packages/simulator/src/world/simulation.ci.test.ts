@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { describeAgain } from '../shared/report.js';
-import { testLevel } from '../testing/simulation-level-suite.js';
-import { seedsOf } from './session-focus-settings.js';
-import { runWorldSeed, WORLD_LEVEL, type RunWorldOptions } from './simulation-level.js';
+import { describeAgain } from '../shared/report.ts';
+import { testLevel } from '../testing/simulation-level-suite.ts';
+import { seedsOf } from './session-focus-settings.ts';
+import { runWorldSeed, WORLD_LEVEL, type RunWorldOptions } from './simulation-level.ts';
 
 testLevel(WORLD_LEVEL, {
   twice: [14, 22],

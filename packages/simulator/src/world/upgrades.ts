@@ -1,9 +1,9 @@
 import { Random, type Machine } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
-import { firstReleaseFor, PRESENT_RELEASE, PREVIOUS_RELEASE } from './simulated-releases.js';
-import type { WorldFaults } from './faults.js';
-import type { WorldServer } from './server.js';
-import type { WorldSettings } from './settings.js';
+import { firstReleaseFor, PRESENT_RELEASE, PREVIOUS_RELEASE } from './simulated-releases.ts';
+import type { WorldFaults } from './faults.ts';
+import type { WorldServer } from './server.ts';
+import type { WorldSettings } from './settings.ts';
 
 export interface WorldReleasesContext {
   readonly settings: WorldSettings;

@@ -1,5 +1,5 @@
 import type { RawRequest, RawResponse, WatchEvent } from '@zkl/zookeeper/testing';
-import type { Effect, SessionRecord, Seen } from './checker-records.js';
+import type { Effect, SessionRecord, Seen } from './checker-records.ts';
 
 /** The kinds of ZooKeeper watches, as `setWatches2` lists them. The first three fire only once. */
 export type WatchKind = 'data' | 'exists' | 'child' | 'persistent' | 'recursive';

@@ -1,6 +1,6 @@
 import { Random, UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from '@zkl/zookeeper';
-import type { WorldBounds } from './random-buffer-limits.js';
+import type { WorldBounds } from './random-buffer-limits.ts';
 
 /** The settings of a simulation that has ZooKeeper clients. */
 export interface ZooKeeperSettings {

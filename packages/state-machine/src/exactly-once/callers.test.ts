@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { asCaller, encodeCommand, tagOf, type Result } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
+import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.ts';
 
 const SET = { kind: 'set', path: '/', data: null, expectedVersion: -1 } as const;
 const REFUSED = { kind: 'error', code: 'CLIENT_FORGOTTEN' };

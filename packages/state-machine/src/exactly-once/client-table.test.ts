@@ -2,12 +2,12 @@ import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { CommandReader, encodeCommand, type Result, type WriteId } from '@zkl/wire';
-import { CLIENTS_DROPPED_PER_WRITE_MAX, DEFAULT_LIMITS } from '../limits.js';
-import { Feeder } from '../testing/block-feeder.js';
-import { stream } from '../testing/dump.js';
-import { makeRandom } from '../testing/random.js';
-import { codeOf, set } from '../testing/shorthands.js';
-import { ExactlyOnce } from './exactly-once.js';
+import { CLIENTS_DROPPED_PER_WRITE_MAX, DEFAULT_LIMITS } from '../limits.ts';
+import { Feeder } from '../testing/block-feeder.ts';
+import { stream } from '../testing/dump.ts';
+import { makeRandom } from '../testing/random.ts';
+import { codeOf, set } from '../testing/shorthands.ts';
+import { ExactlyOnce } from './exactly-once.ts';
 
 const RETENTION_MS = 12;
 const OPTIONS = { limits: { clientRetentionMs: RETENTION_MS } };

@@ -1,9 +1,9 @@
 import { nameHash } from '@zkl/wire';
-import { Arena } from '../store/arena.js';
-import { finish, WordHasher, type DigestLanes } from '../store/hash.js';
-import { copyBytes } from '../store/node-table.js';
-import { Rows } from '../store/rows.js';
-import { NO_SLOT, SlotIndex } from '../store/slot-hash-index.js';
+import { Arena } from '../store/arena.ts';
+import { finish, WordHasher, type DigestLanes } from '../store/hash.ts';
+import { copyBytes } from '../store/node-table.ts';
+import { Rows } from '../store/rows.ts';
+import { NO_SLOT, SlotIndex } from '../store/slot-hash-index.ts';
 
 /** The fields of a row in the client table. Links are stored as slot + 1, and 0 means none. */
 const REF = 0;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nameHash, type Result, type TransactionOperation, type WriteId } from '@zkl/wire';
-import { DEFAULT_LIMITS, type StateLimits } from '../limits.js';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
+import { DEFAULT_LIMITS, type StateLimits } from '../limits.ts';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
 
 function feederWith(limits: Partial<StateLimits> = {}): Feeder {
   return new Feeder({ limits: { ...DEFAULT_LIMITS, ...limits } });

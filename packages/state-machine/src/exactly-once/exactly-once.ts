@@ -11,14 +11,14 @@ import {
   utf8Length,
   writeResult,
 } from '@zkl/wire';
-import * as c from './client-table.js';
-import { ClientTable } from './client-table.js';
-import { assert } from '../assert.js';
-import { CLIENTS_DROPPED_PER_WRITE_MAX, STEADY_STEP_MS_MAX, type StateLimits } from '../limits.js';
-import { highWord, joinWords, lowWord } from '../store/node-fields.js';
-import { ReplyTable } from './reply-table.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { Moment } from '../store/write-stamps.js';
+import * as c from './client-table.ts';
+import { ClientTable } from './client-table.ts';
+import { assert } from '../assert.ts';
+import { CLIENTS_DROPPED_PER_WRITE_MAX, STEADY_STEP_MS_MAX, type StateLimits } from '../limits.ts';
+import { highWord, joinWords, lowWord } from '../store/node-fields.ts';
+import { ReplyTable } from './reply-table.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import type { Moment } from '../store/write-stamps.ts';
 
 /** Once the stored replies exceed their limit, a client may still store this many small ones. */
 const REPLIES_IN_RESERVE_MAX = 16;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Command } from '@zkl/wire';
-import { Feeder } from '../testing/block-feeder.js';
+import { Feeder } from '../testing/block-feeder.ts';
 
 function read(path: string): Command {
   return { kind: 'transaction', compares: [], then: [{ kind: 'get', path }], else: [] };

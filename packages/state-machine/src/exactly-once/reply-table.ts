@@ -1,9 +1,9 @@
 import { packSetResult, SET_RESULT_BYTES } from '@zkl/wire';
-import { Arena } from '../store/arena.js';
-import { finish, WordHasher } from '../store/hash.js';
-import { copyBytes } from '../store/node-table.js';
-import { highWord, joinWords, lowWord } from '../store/node-fields.js';
-import { Rows } from '../store/rows.js';
+import { Arena } from '../store/arena.ts';
+import { finish, WordHasher } from '../store/hash.ts';
+import { copyBytes } from '../store/node-table.ts';
+import { highWord, joinWords, lowWord } from '../store/node-fields.ts';
+import { Rows } from '../store/rows.ts';
 
 /** The fields of a row in the reply table. Links are stored as slot + 1, and 0 means none. */
 const REF = 0;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ByteRing } from './byte-ring.js';
+import { ByteRing } from './byte-ring.ts';
 
 it('a ring that is exactly full continues after its bytes when it is rolled back and then grows', () => {
   const ring = new ByteRing(100);

@@ -1,4 +1,4 @@
-import { assert } from '../assert.js';
+import { assert } from '../assert.ts';
 
 /** Maps the offset of some bytes before a ring grew to their offset afterwards. */
 export type Relocation = (offset: number) => number;

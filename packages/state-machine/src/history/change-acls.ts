@@ -1,5 +1,5 @@
-import type { StoredAcl } from '../store/acl-table.js';
-import { STRIDE } from './change-fields.js';
+import type { StoredAcl } from '../store/acl-table.ts';
+import { STRIDE } from './change-fields.ts';
 
 /**
  * For each change in the history, the ACLs that the znode and its parent had at that time. Watch

@@ -1,8 +1,8 @@
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
-import { pathHashOf } from '../store/node-table.js';
-import * as c from './change-fields.js';
-import { ChangeView } from './change-view.js';
-import { hashOf, LostValues, SLASH } from './lost-values.js';
+import { pathHashOf } from '../store/node-table.ts';
+import * as c from './change-fields.ts';
+import { ChangeView } from './change-view.ts';
+import { hashOf, LostValues, SLASH } from './lost-values.ts';
 
 /** The approximate memory of an archived change, apart from its path, data and caller. */
 const OVERHEAD_BYTES = 700;

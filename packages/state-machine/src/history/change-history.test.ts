@@ -3,12 +3,12 @@ import { seedRange } from '@zkl/dev-tools/seeds';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareZxids, type Command, type TransactionOperation, type Zxid } from '@zkl/wire';
-import { ChangeHistory } from './change-history.js';
-import { ChangeView } from './change-view.js';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { stream } from '../testing/dump.js';
-import { makeRandom } from '../testing/random.js';
-import { create, get, set } from '../testing/shorthands.js';
+import { ChangeHistory } from './change-history.ts';
+import { ChangeView } from './change-view.ts';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
+import { stream } from '../testing/dump.ts';
+import { makeRandom } from '../testing/random.ts';
+import { create, get, set } from '../testing/shorthands.ts';
 
 interface ChangeSummary {
   readonly type: string;

@@ -1,10 +1,10 @@
 import { MODE_CONTAINER, PATH_BYTES_MAX, ZXID_ZERO } from '@zkl/wire';
-import { FLAG_CONTAINER, FLAG_QUOTA } from './change-fields.js';
-import type { ChangeHistory, DataBytes, PathBytes } from './change-history.js';
-import type { ColumnStore } from '../store/column-store.js';
-import * as f from '../store/node-fields.js';
-import { copyBytes } from '../store/node-table.js';
-import type { Moment } from '../store/write-stamps.js';
+import { FLAG_CONTAINER, FLAG_QUOTA } from './change-fields.ts';
+import type { ChangeHistory, DataBytes, PathBytes } from './change-history.ts';
+import type { ColumnStore } from '../store/column-store.ts';
+import * as f from '../store/node-fields.ts';
+import { copyBytes } from '../store/node-table.ts';
+import type { Moment } from '../store/write-stamps.ts';
 
 /**
  * Builds a znode's path from the names of its ancestors. The result is valid until the next call.

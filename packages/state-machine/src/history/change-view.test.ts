@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { Feeder } from '../testing/block-feeder.js';
-import { removeAll, statOf } from '../testing/shorthands.js';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
-import { ChangeHistory } from './change-history.js';
-import { ChangeView } from './change-view.js';
+import { Feeder } from '../testing/block-feeder.ts';
+import { removeAll, statOf } from '../testing/shorthands.ts';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
+import { ChangeHistory } from './change-history.ts';
+import { ChangeView } from './change-view.ts';
 
 it('a change has the stat that a read returns after it', () => {
   const history = new ChangeHistory();

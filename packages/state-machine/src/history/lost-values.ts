@@ -1,6 +1,6 @@
 import { compareZxids, nameHash, nameHashStep, type Zxid } from '@zkl/wire';
-import { ELECTION_MARK } from '../election-parent-marker.js';
-import * as c from './change-fields.js';
+import { ELECTION_MARK } from '../election-parent-marker.ts';
+import * as c from './change-fields.ts';
 
 const SLOTS = 4_096;
 export const SLASH = 0x2f;

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { asCaller, compareZxids, encodeCommand, LEVEL_OF_CALLERS, type Command, type Zxid } from '@zkl/wire';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { ChangeHistory, type ChangeHistoryOptions } from './change-history.js';
-import { ChangeView } from './change-view.js';
-import { pastVersions, type PastVersion, type PastVersionsOptions } from './past-versions.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
+import { ChangeHistory, type ChangeHistoryOptions } from './change-history.ts';
+import { ChangeView } from './change-view.ts';
+import { pastVersions, type PastVersion, type PastVersionsOptions } from './past-versions.ts';
 
 const ALL = { until: undefined, limit: 1_000, bytesMax: 1e9 };
 

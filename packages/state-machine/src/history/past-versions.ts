@@ -1,6 +1,6 @@
 import { compareZxids, utf8Length, writeUtf8, ZXID_ZERO, type Stat, type Zxid } from '@zkl/wire';
-import type { ChangeHistory } from './change-history.js';
-import type { ChangeView } from './change-view.js';
+import type { ChangeHistory } from './change-history.ts';
+import type { ChangeView } from './change-view.ts';
 
 /** The content of a znode from one zxid until the zxid of its next version. */
 export interface PastVersion {

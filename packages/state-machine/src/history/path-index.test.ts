@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { Command } from '@zkl/wire';
-import { Feeder } from '../testing/block-feeder.js';
-import { ChangeHistory } from './change-history.js';
-import { ChangeView } from './change-view.js';
+import { Feeder } from '../testing/block-feeder.ts';
+import { ChangeHistory } from './change-history.ts';
+import { ChangeView } from './change-view.ts';
 
 const PATHS = ['/', '/a', '/ab', '/a/b', '/a/bcde', '/a/b/größer-than-sixteen-bytes', '/b'];
 const commands = {

@@ -1,4 +1,4 @@
-import * as c from './change-fields.js';
+import * as c from './change-fields.ts';
 
 /** On average, this many changes of a full history share a bucket. */
 const CHANGES_PER_BUCKET = 4;

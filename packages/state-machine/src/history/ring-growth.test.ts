@@ -1,9 +1,9 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { bytesOf } from '../testing/block-feeder.js';
-import { makeRandom } from '../testing/random.js';
-import { ChangeHistory, type DataBytes } from './change-history.js';
-import { ChangeView } from './change-view.js';
+import { bytesOf } from '../testing/block-feeder.ts';
+import { makeRandom } from '../testing/random.ts';
+import { ChangeHistory, type DataBytes } from './change-history.ts';
+import { ChangeView } from './change-view.ts';
 
 /** The path, caller, data and replaced data of a change. */
 type Texts = readonly [string, string, string, string];

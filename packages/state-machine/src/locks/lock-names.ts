@@ -1,10 +1,10 @@
 import type { Stat } from '@zkl/wire';
 import { lockEntryOf, parseSemaphoreNote, SEMAPHORE_NOTE_BYTES_MAX, type SemaphoreNote } from '@zkl/wire/internal';
-import { isAssignment, WORKERS } from '../partition-assignment-mark.js';
-import { ELECTION_MARK } from '../election-parent-marker.js';
-import type { ExistsAnswer, NodeAnswer, ReadError } from '../read-result-types.js';
-import { kindOfPrefix, PERMIT_KIND, PERMIT_WAITER_KIND, type LockKind } from './lock-kinds.js';
-import type { LockQueue } from './lock-queue.js';
+import { isAssignment, WORKERS } from '../partition-assignment-mark.ts';
+import { ELECTION_MARK } from '../election-parent-marker.ts';
+import type { ExistsAnswer, NodeAnswer, ReadError } from '../read-result-types.ts';
+import { kindOfPrefix, PERMIT_KIND, PERMIT_WAITER_KIND, type LockKind } from './lock-kinds.ts';
+import type { LockQueue } from './lock-queue.ts';
 
 const KAZOO_LEASE_NAME = /^[\da-f]{32}$/;
 const KAZOO_QUEUE = '-__lock__';

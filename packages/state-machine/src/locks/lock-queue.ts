@@ -1,5 +1,5 @@
 import { compareZxids, type SessionId, type Zxid } from '@zkl/wire';
-import type { LockKind, LockMode } from './lock-kinds.js';
+import type { LockKind, LockMode } from './lock-kinds.ts';
 
 /** The ephemeral znode of one holder or waiter. */
 export interface LockEntry {

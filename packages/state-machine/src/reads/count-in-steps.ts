@@ -1,10 +1,10 @@
 import { PATH_BYTES_MAX, writeUtf8 } from '@zkl/wire';
-import { COUNT_NODES_MAX } from '../limits.js';
-import type { CountAnswer, ReadError } from '../read-result-types.js';
-import type { ColumnStore } from '../store/column-store.js';
-import type { ChangeTail, ReadSteps } from './incremental-read-changes.js';
-import { notFound, type TreeReader } from './tree-reader.js';
-import { walkSubtree } from './walk-subtree.js';
+import { COUNT_NODES_MAX } from '../limits.ts';
+import type { CountAnswer, ReadError } from '../read-result-types.ts';
+import type { ColumnStore } from '../store/column-store.ts';
+import type { ChangeTail, ReadSteps } from './incremental-read-changes.ts';
+import { notFound, type TreeReader } from './tree-reader.ts';
+import { walkSubtree } from './walk-subtree.ts';
 
 /** The znodes that one step of a count visits, in about a millisecond. */
 export const COUNT_STEP_NODES = 4_096;

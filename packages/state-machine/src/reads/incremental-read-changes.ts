@@ -1,5 +1,5 @@
-import type { ChangeHistory } from '../history/change-history.js';
-import { ChangeView } from '../history/change-view.js';
+import type { ChangeHistory } from '../history/change-history.ts';
+import { ChangeView } from '../history/change-view.ts';
 
 /**
  * A read that takes several steps. Its driver may apply blocks at each `yield`. The result is that

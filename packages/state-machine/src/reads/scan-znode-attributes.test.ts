@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ColumnStore } from '../store/column-store.js';
-import { Feeder } from '../testing/block-feeder.js';
-import { create, removeAll } from '../testing/shorthands.js';
+import { ColumnStore } from '../store/column-store.ts';
+import { Feeder } from '../testing/block-feeder.ts';
+import { create, removeAll } from '../testing/shorthands.ts';
 
 test('scanAttributes finds each znode with attributes once, in steps, even if its cursor is deleted', () => {
   const feeder = new Feeder();

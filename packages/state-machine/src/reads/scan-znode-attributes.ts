@@ -1,7 +1,7 @@
 import { MODE_CONTAINER, utf8Length, type Zxid } from '@zkl/wire';
-import type { ColumnStore } from '../store/column-store.js';
-import type { TreeReader } from './tree-reader.js';
-import { walkSubtree } from './walk-subtree.js';
+import type { ColumnStore } from '../store/column-store.ts';
+import type { TreeReader } from './tree-reader.ts';
+import { walkSubtree } from './walk-subtree.ts';
 
 /** The properties of a znode that its stat does not show. */
 interface Attributes {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Feeder } from '../testing/block-feeder.js';
+import { Feeder } from '../testing/block-feeder.ts';
 
 // The leader deletes what this iteration yields, over several writes, when it ends a large session.
 it.each(['nothing', 'persistent', 'ephemeral'] as const)(

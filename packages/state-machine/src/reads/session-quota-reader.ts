@@ -1,7 +1,7 @@
 import { MODE_CONTAINER, OPEN_ACL, readUtf8, type Acl, type SessionId, type Zxid, type NodeRef } from '@zkl/wire';
-import { PathBuilder } from '../history/change-recorder.js';
-import { COUNT_NODES_MAX } from '../limits.js';
-import { isJobQueue, JOB_QUEUE, SCHEDULE_MARK } from '../locks/lock-names.js';
+import { PathBuilder } from '../history/change-recorder.ts';
+import { COUNT_NODES_MAX } from '../limits.ts';
+import { isJobQueue, JOB_QUEUE, SCHEDULE_MARK } from '../locks/lock-names.ts';
 import type {
   CountAnswer,
   EphemeralScan,
@@ -14,15 +14,15 @@ import type {
   SessionScan,
   SoftQuotaExcess,
   TtlClock,
-} from '../read-result-types.js';
-import type { Rows } from '../store/rows.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import { type AttributeScan, scanAttributes } from './scan-znode-attributes.js';
-import type { State } from '../state.js';
-import { notFound, type TreeReader } from './tree-reader.js';
-import { measureSubtree } from '../writes/measure-subtree.js';
-import type { ColumnStore } from '../store/column-store.js';
-import * as f from '../store/node-fields.js';
+} from '../read-result-types.ts';
+import type { Rows } from '../store/rows.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import { type AttributeScan, scanAttributes } from './scan-znode-attributes.ts';
+import type { State } from '../state.ts';
+import { notFound, type TreeReader } from './tree-reader.ts';
+import { measureSubtree } from '../writes/measure-subtree.ts';
+import type { ColumnStore } from '../store/column-store.ts';
+import * as f from '../store/node-fields.ts';
 
 /**
  * Serves the reads that are not about a znode's data: sessions, znodes due for removal, counts and

@@ -1,8 +1,8 @@
 import { PATH_BYTES_MAX, PathScanner, utf8Length, writeUtf8, type Name, type ChildAnswer } from '@zkl/wire';
-import { PAGE_BYTES_DEFAULT, PAGE_CHILDREN_DEFAULT, PAGE_CHILDREN_MAX } from '../limits.js';
-import type { ChildrenAnswer, ChildrenOptions, ExistsAnswer, NodeAnswer, ReadError } from '../read-result-types.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { ColumnStore } from '../store/column-store.js';
+import { PAGE_BYTES_DEFAULT, PAGE_CHILDREN_DEFAULT, PAGE_CHILDREN_MAX } from '../limits.ts';
+import type { ChildrenAnswer, ChildrenOptions, ExistsAnswer, NodeAnswer, ReadError } from '../read-result-types.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import type { ColumnStore } from '../store/column-store.ts';
 
 /** The bytes that each child adds to the size of a page, in addition to its name and data. */
 const ENTRY_CHARGE_BYTES = 16;

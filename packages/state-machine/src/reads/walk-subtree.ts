@@ -1,6 +1,6 @@
 import { PATH_BYTES_MAX, writeUtf8 } from '@zkl/wire';
-import type { ColumnStore } from '../store/column-store.js';
-import type { TreeReader } from './tree-reader.js';
+import type { ColumnStore } from '../store/column-store.ts';
+import type { TreeReader } from './tree-reader.ts';
 
 const CHILDREN_AT_ONCE = 64;
 

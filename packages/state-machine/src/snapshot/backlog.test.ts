@@ -1,11 +1,11 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { Feeder } from '../testing/block-feeder.js';
-import { stream } from '../testing/dump.js';
-import { makeRandom } from '../testing/random.js';
-import { check, create, removeAll } from '../testing/shorthands.js';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
-import type { SnapshotWriter } from './snapshot-writer.js';
+import { Feeder } from '../testing/block-feeder.ts';
+import { stream } from '../testing/dump.ts';
+import { makeRandom } from '../testing/random.ts';
+import { check, create, removeAll } from '../testing/shorthands.ts';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
+import type { SnapshotWriter } from './snapshot-writer.ts';
 
 const COUNT = 300;
 const VALUE_BYTES = 30_000;

@@ -1,7 +1,7 @@
-import type { ArenaQueue } from '../store/snapshot-value-queue.js';
-import { WordHasher } from '../store/hash.js';
-import { copyBytes } from '../store/node-table.js';
-import { CHUNK_BYTES_MAX, FRAME_BYTES } from './snapshot-format.js';
+import type { ArenaQueue } from '../store/snapshot-value-queue.ts';
+import { WordHasher } from '../store/hash.ts';
+import { copyBytes } from '../store/node-table.ts';
+import { CHUNK_BYTES_MAX, FRAME_BYTES } from './snapshot-format.ts';
 
 /** The maximum number of chunk buffers to keep for reuse. A 1 MiB value fills four at once. */
 const SPARE_MAX = 8;

@@ -1,5 +1,5 @@
-import { WordHasher } from '../store/hash.js';
-import { CHUNK_BYTES_MAX, FRAME_BYTES, SnapshotDamagedError } from './snapshot-format.js';
+import { WordHasher } from '../store/hash.ts';
+import { CHUNK_BYTES_MAX, FRAME_BYTES, SnapshotDamagedError } from './snapshot-format.ts';
 
 /**
  * Reassembles a snapshot's chunks from bytes that may be split anywhere, and verifies each

@@ -1,8 +1,8 @@
 import { MODE_CONTAINER, MODE_EPHEMERAL, MODE_TTL, PATH_BYTES_MAX, type ByteReader, type Quota } from '@zkl/wire';
-import type { ColumnStore } from '../store/column-store.js';
-import * as f from '../store/node-fields.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import { SnapshotDamagedError } from './snapshot-format.js';
+import type { ColumnStore } from '../store/column-store.ts';
+import * as f from '../store/node-fields.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import { SnapshotDamagedError } from './snapshot-format.ts';
 
 /** The maximum number of znode slots, so that a forged header cannot exhaust the memory. */
 const SLOTS_MAX = 1 << 28;

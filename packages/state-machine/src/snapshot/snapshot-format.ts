@@ -1,4 +1,4 @@
-import type { StateLimits } from '../limits.js';
+import type { StateLimits } from '../limits.ts';
 
 /**
  * The layout of a snapshot. Numbers are little-endian.

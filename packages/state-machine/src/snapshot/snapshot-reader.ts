@@ -16,11 +16,11 @@ import {
   VALUE_BYTES_LIMIT_MAX,
   type ClusterLimits,
 } from '@zkl/wire';
-import * as c from '../exactly-once/client-table.js';
-import { ColumnStore } from '../store/column-store.js';
-import { FrameReader } from './frame-reader.js';
-import type { StateLimits } from '../limits.js';
-import { NodeRestorer } from './node-restorer.js';
+import * as c from '../exactly-once/client-table.ts';
+import { ColumnStore } from '../store/column-store.ts';
+import { FrameReader } from './frame-reader.ts';
+import type { StateLimits } from '../limits.ts';
+import { NodeRestorer } from './node-restorer.ts';
 import {
   CLIENT_WORDS,
   FORMAT_LEVEL_0,
@@ -44,13 +44,13 @@ import {
   RULES_PLAN,
   RULES_RESTORED,
   SnapshotDamagedError,
-} from './snapshot-format.js';
-import { arePossible, pick, type ClusterRules } from '../writes/cluster-rules.js';
-import type { DigestLanes } from '../store/hash.js';
-import { SESSION_WORDS } from '../store/session-table.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import { State } from '../state.js';
-import { StoredAcl } from '../store/acl-table.js';
+} from './snapshot-format.ts';
+import { arePossible, pick, type ClusterRules } from '../writes/cluster-rules.ts';
+import type { DigestLanes } from '../store/hash.ts';
+import { SESSION_WORDS } from '../store/session-table.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import { State } from '../state.ts';
+import { StoredAcl } from '../store/acl-table.ts';
 
 /**
  * The state's hash and the record counts that the snapshot's header declares, to be verified at the

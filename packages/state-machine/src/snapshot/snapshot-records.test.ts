@@ -12,15 +12,15 @@ import {
   type Acl,
 } from '@zkl/wire';
 import { describe, expect, it, vi } from 'vitest';
-import { ColumnStore } from '../store/column-store.js';
-import * as f from '../store/node-fields.js';
-import { SESSION_WORDS } from '../store/session-table.js';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { dump, stream } from '../testing/dump.js';
-import { create, removeAll } from '../testing/shorthands.js';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
-import { ChunkWriter } from './chunk-writer.js';
-import * as s from './snapshot-format.js';
+import { ColumnStore } from '../store/column-store.ts';
+import * as f from '../store/node-fields.ts';
+import { SESSION_WORDS } from '../store/session-table.ts';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
+import { dump, stream } from '../testing/dump.ts';
+import { create, removeAll } from '../testing/shorthands.ts';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
+import { ChunkWriter } from './chunk-writer.ts';
+import * as s from './snapshot-format.ts';
 
 const aclOf = (id: string): Acl => [...OPEN_ACL, { permissions: 1, scheme: 'digest', id }];
 const writeId = (clientId: string, requestId = 1) => ({ clientId, requestId, answeredThrough: 0 });

@@ -1,10 +1,10 @@
 import { ByteWriter, HISTORY_ID_BYTES, LEVEL_PLANS } from '@zkl/wire';
-import { ChunkWriter } from './chunk-writer.js';
-import * as c from '../exactly-once/client-table.js';
-import type { StoredAcl } from '../store/acl-table.js';
-import * as f from '../store/node-fields.js';
-import type { ClusterRules } from '../writes/cluster-rules.js';
-import { SAVED as SESSION_SAVED, SESSION_WORDS } from '../store/session-table.js';
+import { ChunkWriter } from './chunk-writer.ts';
+import * as c from '../exactly-once/client-table.ts';
+import type { StoredAcl } from '../store/acl-table.ts';
+import * as f from '../store/node-fields.ts';
+import type { ClusterRules } from '../writes/cluster-rules.ts';
+import { SAVED as SESSION_SAVED, SESSION_WORDS } from '../store/session-table.ts';
 import {
   CLIENT_WORDS,
   FORMAT_LEVEL_0,
@@ -23,8 +23,8 @@ import {
   RECORD_SPECIAL_NODE,
   RULES_NAMED,
   RULES_RESTORED,
-} from './snapshot-format.js';
-import type { State } from '../state.js';
+} from './snapshot-format.ts';
+import type { State } from '../state.ts';
 
 /**
  * The maximum number of slots that one step visits: about a millisecond of work if most are free.

@@ -1,12 +1,12 @@
 import { seedRange } from '@zkl/dev-tools/seeds';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_LIMITS } from '../limits.js';
-import { CHUNK_BYTES_MAX, SnapshotDamagedError } from './snapshot-format.js';
-import { Feeder, type Write } from '../testing/block-feeder.js';
-import { dump, stream } from '../testing/dump.js';
-import { makeRandom } from '../testing/random.js';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
+import { DEFAULT_LIMITS } from '../limits.ts';
+import { CHUNK_BYTES_MAX, SnapshotDamagedError } from './snapshot-format.ts';
+import { Feeder, type Write } from '../testing/block-feeder.ts';
+import { dump, stream } from '../testing/dump.ts';
+import { makeRandom } from '../testing/random.ts';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
 
 /** Builds a tree with reused slots, three clients with stored replies, and the register. */
 function grown(options = {}): Feeder {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ColumnStore } from '../store/column-store.js';
-import * as f from '../store/node-fields.js';
-import { nextVersion } from '../store/write-stamps.js';
+import { ColumnStore } from '../store/column-store.ts';
+import * as f from '../store/node-fields.ts';
+import { nextVersion } from '../store/write-stamps.ts';
 
 it('znode versions are int32, and skip -1 when they wrap around', () => {
   expect(nextVersion(0)).toBe(1);

@@ -1,11 +1,11 @@
 import { decodeAcl, encodeAcl, isOpenAcl, nameHash, type Acl } from '@zkl/wire';
-import { assert } from '../assert.js';
-import { finish, WordHasher } from './hash.js';
-import * as f from './node-fields.js';
-import type { NodeTable } from './node-table.js';
-import { Rows } from './rows.js';
-import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
-import { nextVersion } from './write-stamps.js';
+import { assert } from '../assert.ts';
+import { finish, WordHasher } from './hash.ts';
+import * as f from './node-fields.ts';
+import type { NodeTable } from './node-table.ts';
+import { Rows } from './rows.ts';
+import { NO_SLOT, SlotIndex } from './slot-hash-index.ts';
+import { nextVersion } from './write-stamps.ts';
 
 /** Distinguishes the hash of an ACL from the hashes of other parts of the state. */
 const ACL_TAG = 106;

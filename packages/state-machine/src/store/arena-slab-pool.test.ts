@@ -1,7 +1,7 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
-import { makeRandom } from '../testing/random.js';
-import { type Slab, SlabPool } from './arena-slab-pool.js';
+import { makeRandom } from '../testing/random.ts';
+import { type Slab, SlabPool } from './arena-slab-pool.ts';
 
 const SLAB_BYTES = 16;
 

@@ -1,7 +1,7 @@
 import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
-import { Arena, type ArenaRef } from './arena.js';
-import { makeRandom } from '../testing/random.js';
+import { Arena, type ArenaRef } from './arena.ts';
+import { makeRandom } from '../testing/random.ts';
 
 /** Allocates arena records for numbered owners, and fills each with its owner's number. */
 class Owners {

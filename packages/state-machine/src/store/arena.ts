@@ -1,5 +1,5 @@
-import { assert } from '../assert.js';
-import { makeSlab, type Slab, SlabPool } from './arena-slab-pool.js';
+import { assert } from '../assert.ts';
+import { makeSlab, type Slab, SlabPool } from './arena-slab-pool.ts';
 
 /**
  * The address of an arena record: slab number << 17 | offset in the slab's units, as a uint32

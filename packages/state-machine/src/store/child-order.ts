@@ -1,6 +1,6 @@
-import { finish } from './hash.js';
-import { CHILD_ROOT, LEFT, RIGHT } from './node-fields.js';
-import type { NodeTable } from './node-table.js';
+import { finish } from './hash.ts';
+import { CHILD_ROOT, LEFT, RIGHT } from './node-fields.ts';
+import type { NodeTable } from './node-table.ts';
 
 /**
  * Keeps each znode's children sorted by the bytes of their names, in a treap whose links are fields

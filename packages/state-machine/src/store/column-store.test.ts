@@ -1,12 +1,12 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { type Name, nameHash } from '@zkl/wire';
-import { ColumnStore } from './column-store.js';
-import { NO_SLOT } from './slot-hash-index.js';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { stream } from '../testing/dump.js';
-import { makeRandom } from '../testing/random.js';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
+import { ColumnStore } from './column-store.ts';
+import { NO_SLOT } from './slot-hash-index.ts';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
+import { stream } from '../testing/dump.ts';
+import { makeRandom } from '../testing/random.ts';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
 
 function nameOf(text: string): Name {
   const bytes = bytesOf(text);

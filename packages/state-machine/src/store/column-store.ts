@@ -9,18 +9,18 @@ import {
   type Stat,
   type Zxid,
 } from '@zkl/wire';
-import { assert } from '../assert.js';
-import { AclTable, type StoredAcl } from './acl-table.js';
-import { ChildOrder } from './child-order.js';
-import { CopyPool } from './small-copy-buffer.js';
-import { finish } from './hash.js';
-import * as f from './node-fields.js';
-import { ZnodeLifetimes } from './znode-lifetimes.js';
-import { NodeTable } from './node-table.js';
-import { QuotaTable } from './quota-table.js';
-import type { Journal, RemovedNode } from './rollback-journal-types.js';
-import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
-import { nextVersion, type Moment } from './write-stamps.js';
+import { assert } from '../assert.ts';
+import { AclTable, type StoredAcl } from './acl-table.ts';
+import { ChildOrder } from './child-order.ts';
+import { CopyPool } from './small-copy-buffer.ts';
+import { finish } from './hash.ts';
+import * as f from './node-fields.ts';
+import { ZnodeLifetimes } from './znode-lifetimes.ts';
+import { NodeTable } from './node-table.ts';
+import { QuotaTable } from './quota-table.ts';
+import type { Journal, RemovedNode } from './rollback-journal-types.ts';
+import { NO_SLOT, SlotIndex } from './slot-hash-index.ts';
+import { nextVersion, type Moment } from './write-stamps.ts';
 
 const NO_BYTES = new Uint8Array(0);
 

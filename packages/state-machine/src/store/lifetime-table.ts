@@ -1,5 +1,5 @@
-import { WordHasher } from './hash.js';
-import { Rows } from './rows.js';
+import { WordHasher } from './hash.ts';
+import { Rows } from './rows.ts';
 
 /**
  * The fields of a row in the side table of ephemeral, container and TTL znodes. Links are stored as

@@ -1,6 +1,6 @@
-import { Arena } from './arena.js';
-import { ArenaQueue, FIRST_QUEUE_OWNER } from './snapshot-value-queue.js';
-import { WordHasher } from './hash.js';
+import { Arena } from './arena.ts';
+import { ArenaQueue, FIRST_QUEUE_OWNER } from './snapshot-value-queue.ts';
+import { WordHasher } from './hash.ts';
 import {
   BIRTH,
   BIRTH_WORDS,
@@ -17,8 +17,8 @@ import {
   REF,
   VALUE_A,
   VALUE_B,
-} from './node-fields.js';
-import { Rows } from './rows.js';
+} from './node-fields.ts';
+import { Rows } from './rows.ts';
 
 /** Up to this length, a byte loop is faster than creating a subarray for `set`. */
 const LOOP_COPY_BYTES_MAX = 32;

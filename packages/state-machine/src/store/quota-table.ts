@@ -1,7 +1,7 @@
 import type { Quota } from '@zkl/wire';
-import { WordHasher } from './hash.js';
-import * as f from './node-fields.js';
-import type { NodeTable } from './node-table.js';
+import { WordHasher } from './hash.ts';
+import * as f from './node-fields.ts';
+import type { NodeTable } from './node-table.ts';
 
 const QUOTA_TAG = 104;
 

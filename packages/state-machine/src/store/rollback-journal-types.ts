@@ -1,5 +1,5 @@
 import type { Quota } from '@zkl/wire';
-import type { StoredAcl } from './acl-table.js';
+import type { StoredAcl } from './acl-table.ts';
 
 /** Everything that is needed to restore a removed znode when a transaction is rolled back. */
 export interface RemovedNode {

@@ -1,4 +1,4 @@
-import { ZnodesDiscarded } from '../assert.js';
+import { ZnodesDiscarded } from '../assert.ts';
 
 /** A chunk has 2^CHUNK_BITS rows. A table grows by adding a chunk, so it never pauses to copy. */
 const CHUNK_BITS = 12;

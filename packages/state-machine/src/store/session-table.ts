@@ -1,7 +1,7 @@
 import { SECRET_HASH_BYTES } from '@zkl/wire';
-import { finish, WordHasher } from './hash.js';
-import { Rows } from './rows.js';
-import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
+import { finish, WordHasher } from './hash.ts';
+import { Rows } from './rows.ts';
+import { NO_SLOT, SlotIndex } from './slot-hash-index.ts';
 
 /** The fields of a row in the session table. */
 const EPOCH = 1;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { NO_SLOT, SlotIndex } from './slot-hash-index.js';
+import { NO_SLOT, SlotIndex } from './slot-hash-index.ts';
 
 function slotsOf(index: SlotIndex, hash: number): number[] {
   const slots: number[] = [];

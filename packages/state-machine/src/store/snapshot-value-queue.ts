@@ -1,4 +1,4 @@
-import type { Arena, ArenaRef } from './arena.js';
+import type { Arena, ArenaRef } from './arena.ts';
 
 /** The queue's records have owners from this number on, which no znode's slot reaches. */
 export const FIRST_QUEUE_OWNER = 1 << 30;

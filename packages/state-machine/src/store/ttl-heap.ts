@@ -1,4 +1,4 @@
-import { PLACE, type LifetimeTable } from './lifetime-table.js';
+import { PLACE, type LifetimeTable } from './lifetime-table.ts';
 
 const FIRST_CAPACITY = 64;
 

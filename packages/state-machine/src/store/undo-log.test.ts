@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
 
 it('a rollback restores a name and a value whose memory the transaction has reused', () => {
   const feeder = new Feeder();

@@ -1,6 +1,6 @@
-import type { ColumnStore } from './column-store.js';
-import * as f from './node-fields.js';
-import type { Journal, RemovedNode } from './rollback-journal-types.js';
+import type { ColumnStore } from './column-store.ts';
+import * as f from './node-fields.ts';
+import type { Journal, RemovedNode } from './rollback-journal-types.ts';
 
 /** The overhead that each undo entry counts against the transaction's size limit. */
 const CHANGE_CHARGE_BYTES = 128;

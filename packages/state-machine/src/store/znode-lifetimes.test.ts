@@ -1,8 +1,8 @@
 import { MODE_CONTAINER, nameHash, type Zxid } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { bytesOf } from '../testing/block-feeder.js';
-import { ColumnStore } from './column-store.js';
-import * as f from './node-fields.js';
+import { bytesOf } from '../testing/block-feeder.ts';
+import { ColumnStore } from './column-store.ts';
+import * as f from './node-fields.ts';
 
 /** A store of container znodes, in which each write takes the next zxid. */
 class Containers {

@@ -1,13 +1,13 @@
 import { MODE_CONTAINER, MODE_EPHEMERAL, MODE_TTL, type SessionId, type Zxid } from '@zkl/wire';
-import { assert } from '../assert.js';
-import * as x from './lifetime-table.js';
-import { LifetimeTable } from './lifetime-table.js';
-import * as f from './node-fields.js';
-import type { NodeTable } from './node-table.js';
-import { SessionTable } from './session-table.js';
-import { NO_SLOT } from './slot-hash-index.js';
-import type { TtlClock } from '../read-result-types.js';
-import { TtlHeap } from './ttl-heap.js';
+import { assert } from '../assert.ts';
+import * as x from './lifetime-table.ts';
+import { LifetimeTable } from './lifetime-table.ts';
+import * as f from './node-fields.ts';
+import type { NodeTable } from './node-table.ts';
+import { SessionTable } from './session-table.ts';
+import { NO_SLOT } from './slot-hash-index.ts';
+import type { TtlClock } from '../read-result-types.ts';
+import { TtlHeap } from './ttl-heap.ts';
 
 /** The delay before an expired TTL znode that still has children is checked again. */
 const TTL_RECHECK_MS = 1_000;

@@ -11,9 +11,9 @@ import {
   type WriteId,
 } from '@zkl/wire';
 import { withQuotaMark } from '@zkl/wire/internal';
-import type { CommittedBlock } from '../committed-block.js';
-import type { TtlClock } from '../read-result-types.js';
-import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
+import type { CommittedBlock } from '../committed-block.ts';
+import type { TtlClock } from '../read-result-types.ts';
+import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.ts';
 
 /** A command with its optional tags, as tests pass it to a `Feeder`. */
 export interface Write {

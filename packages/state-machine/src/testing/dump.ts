@@ -1,5 +1,5 @@
 import type { Stat } from '@zkl/wire';
-import type { ZnodeStateMachine } from '../znode-state-machine.js';
+import type { ZnodeStateMachine } from '../znode-state-machine.ts';
 
 export interface DumpedNode {
   readonly data: number[] | null;

@@ -24,8 +24,8 @@ import {
   type WriteId,
   type Zxid,
 } from '@zkl/wire';
-import { CLIENTS_DROPPED_PER_WRITE_MAX, STEADY_STEP_MS_MAX, type StateLimits } from '../limits.js';
-import type { Write } from './block-feeder.js';
+import { CLIENTS_DROPPED_PER_WRITE_MAX, STEADY_STEP_MS_MAX, type StateLimits } from '../limits.ts';
+import type { Write } from './block-feeder.ts';
 
 interface ModelNode {
   data: Uint8Array | null;

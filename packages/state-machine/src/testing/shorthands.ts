@@ -1,7 +1,7 @@
 import type { OperationResult, Result, SessionId, Stat } from '@zkl/wire';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
-import { bytesOf, Feeder } from './block-feeder.js';
-import { stream } from './dump.js';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
+import { bytesOf, Feeder } from './block-feeder.ts';
+import { stream } from './dump.ts';
 
 /** Short helpers that build commands and inspect results in tests. */
 

@@ -1,5 +1,5 @@
 import { aclPermissions, readAuthIds, type AuthId, type CommandReader } from '@zkl/wire';
-import type { AclTable, StoredAcl } from '../store/acl-table.js';
+import type { AclTable, StoredAcl } from '../store/acl-table.ts';
 
 /**
  * The most entries of distinct ACLs that one transaction may evaluate. It limits how long a single

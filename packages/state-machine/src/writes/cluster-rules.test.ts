@@ -1,10 +1,10 @@
 import type { ClusterLimits, RuleCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { StateMachineFault } from '../assert.js';
-import { OtherLimitsError } from '../snapshot/snapshot-format.js';
-import { Feeder } from '../testing/block-feeder.js';
-import { stream } from '../testing/dump.js';
-import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
+import { StateMachineFault } from '../assert.ts';
+import { OtherLimitsError } from '../snapshot/snapshot-format.ts';
+import { Feeder } from '../testing/block-feeder.ts';
+import { stream } from '../testing/dump.ts';
+import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.ts';
 
 const ID = new Uint8Array(16).fill(7);
 const OTHER_ID = new Uint8Array(16).fill(9);

@@ -11,10 +11,10 @@ import {
   type LevelPlan,
   type RuleCommand,
 } from '@zkl/wire';
-import { assert } from '../assert.js';
-import { type DigestLanes, WordHasher } from '../store/hash.js';
-import type { StateLimits } from '../limits.js';
-import { highWord, lowWord } from '../store/node-fields.js';
+import { assert } from '../assert.ts';
+import { type DigestLanes, WordHasher } from '../store/hash.ts';
+import type { StateLimits } from '../limits.ts';
+import { highWord, lowWord } from '../store/node-fields.ts';
 
 /** Distinguishes the hash of the rules from the hashes of other parts of the state. */
 const RULES_TAG = 105;

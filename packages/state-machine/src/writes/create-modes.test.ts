@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Result } from '@zkl/wire';
-import { clockAt, Feeder } from '../testing/block-feeder.js';
-import { statOf, codesOf, isThere, create, remove, NOBODY } from '../testing/shorthands.js';
+import { clockAt, Feeder } from '../testing/block-feeder.ts';
+import { statOf, codesOf, isThere, create, remove, NOBODY } from '../testing/shorthands.ts';
 
 describe('Create', () => {
   it('checks in order: session, flags and TTL, path, parent, suffix, NODE_EXISTS, NO_CHILDREN_FOR_EPHEMERALS, quota', () => {

@@ -14,12 +14,12 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { ChangeHistory } from '../history/change-history.js';
-import { ChangeView } from '../history/change-view.js';
-import { aclBytes } from '../store/acl-table.js';
-import { Feeder } from '../testing/block-feeder.js';
-import { stream } from '../testing/dump.js';
-import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
+import { ChangeHistory } from '../history/change-history.ts';
+import { ChangeView } from '../history/change-view.ts';
+import { aclBytes } from '../store/acl-table.ts';
+import { Feeder } from '../testing/block-feeder.ts';
+import { stream } from '../testing/dump.ts';
+import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.ts';
 
 const ANN = { scheme: 'digest', id: 'ann:hash' };
 const ONLY_ANN: Acl = [{ permissions: PERMISSION_ALL, ...ANN }];

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Feeder, bytesOf } from '../testing/block-feeder.js';
+import { Feeder, bytesOf } from '../testing/block-feeder.ts';
 
 const zero = { epoch: 0, counter: 0 };
 

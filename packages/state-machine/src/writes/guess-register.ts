@@ -1,11 +1,11 @@
 import { type ErrorCode, type Name, nameHash, utf8Length, writeUtf8, ZXID_ZERO } from '@zkl/wire';
-import { REGISTER_PARENT_PATH, REGISTER_PATH } from '../limits.js';
-import type { RegisterAnswer } from '../read-result-types.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { Moment } from '../store/write-stamps.js';
-import type { ColumnStore } from '../store/column-store.js';
-import type { PathBytes } from '../history/change-history.js';
-import type { ChangeRecorder } from '../history/change-recorder.js';
+import { REGISTER_PARENT_PATH, REGISTER_PATH } from '../limits.ts';
+import type { RegisterAnswer } from '../read-result-types.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import type { Moment } from '../store/write-stamps.ts';
+import type { ColumnStore } from '../store/column-store.ts';
+import type { PathBytes } from '../history/change-history.ts';
+import type { ChangeRecorder } from '../history/change-recorder.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const REGISTER_PARENT = pathBytes(REGISTER_PARENT_PATH);

@@ -1,10 +1,10 @@
 import { OPEN_ACL, type Command, type TransactionOperation } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
 import { describe, expect, it } from 'vitest';
-import { ChangeHistory } from '../history/change-history.js';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { stream } from '../testing/dump.js';
-import { codeOf, create, digestAfter, get, isThere, remove, set } from '../testing/shorthands.js';
+import { ChangeHistory } from '../history/change-history.ts';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
+import { stream } from '../testing/dump.ts';
+import { codeOf, create, digestAfter, get, isThere, remove, set } from '../testing/shorthands.ts';
 
 const container = (path: string) => ({ ...create(path), mode: 'container', ifAbsent: true }) as const;
 const transaction = (...then: TransactionOperation[]): Command => ({

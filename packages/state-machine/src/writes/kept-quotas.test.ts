@@ -1,8 +1,8 @@
 import { asCaller, type Command } from '@zkl/wire';
 import { LEVEL_OF_KEPT_QUOTAS } from '@zkl/wire/internal';
 import { describe, expect, it } from 'vitest';
-import { bytesOf, encodeWrite, Feeder, type Write } from '../testing/block-feeder.js';
-import { codeOf, codesOf, create, digestAfter, isThere, remove, removeAll } from '../testing/shorthands.js';
+import { bytesOf, encodeWrite, Feeder, type Write } from '../testing/block-feeder.ts';
+import { codeOf, codesOf, create, digestAfter, isThere, remove, removeAll } from '../testing/shorthands.ts';
 
 const limit = (path: string) => ({ kind: 'setQuota', path, quota: { countHard: 9 } }) as const;
 const transaction = (branches: object) =>

@@ -1,5 +1,5 @@
-import * as f from '../store/node-fields.js';
-import type { NodeTable } from '../store/node-table.js';
+import * as f from '../store/node-fields.ts';
+import type { NodeTable } from '../store/node-table.ts';
 
 /**
  * Counts the znodes in the subtree at `top`, and their data bytes. Undefined if there are over

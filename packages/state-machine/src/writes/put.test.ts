@@ -1,7 +1,7 @@
 import type { PutCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { codeOf, digestAfter, set } from '../testing/shorthands.js';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
+import { codeOf, digestAfter, set } from '../testing/shorthands.ts';
 
 const put = (ttlMs?: number): PutCommand => ({ kind: 'put', path: '/a', data: bytesOf('new'), ttlMs });
 

@@ -1,8 +1,8 @@
 import { encodeCommand, LEVEL_OF_LONG_PATHS, LEVEL_OF_SEQUENCES, PATH_BYTES_MAX, SEQUENCE_MAX } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { ChangeHistory } from '../history/change-history.js';
-import { Feeder } from '../testing/block-feeder.js';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
+import { ChangeHistory } from '../history/change-history.ts';
+import { Feeder } from '../testing/block-feeder.ts';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
 
 const advance = (path: string, next: number) => ({ kind: 'advanceSequence', path, next }) as const;
 

@@ -10,14 +10,14 @@ import {
   type CommandReader,
   type Result,
 } from '@zkl/wire';
-import type { ColumnStore } from '../store/column-store.js';
-import { joinWords } from '../store/node-fields.js';
-import { ORIGIN_UNKNOWN } from '../store/znode-lifetimes.js';
-import { secretWord } from '../store/session-table.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { Rules } from './cluster-rules.js';
-import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
-import type { Moment } from '../store/write-stamps.js';
+import type { ColumnStore } from '../store/column-store.ts';
+import { joinWords } from '../store/node-fields.ts';
+import { ORIGIN_UNKNOWN } from '../store/znode-lifetimes.ts';
+import { secretWord } from '../store/session-table.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import type { Rules } from './cluster-rules.ts';
+import { errorAt, zxidOf, type TreeWriter } from './tree-writer.ts';
+import type { Moment } from '../store/write-stamps.ts';
 
 /** Is called during a `reap`, just before it removes a container of unknown origin with a value. */
 export type BeforeValueReaped = (path: string) => void;

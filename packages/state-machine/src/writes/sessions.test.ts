@@ -1,9 +1,9 @@
 import { MAY_USE_RESERVE } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { Feeder } from '../testing/block-feeder.js';
-import { stream } from '../testing/dump.js';
-import { statOf, codeOf, digestAfter, create, set, remove, removeAll, NOBODY } from '../testing/shorthands.js';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
+import { Feeder } from '../testing/block-feeder.ts';
+import { stream } from '../testing/dump.ts';
+import { statOf, codeOf, digestAfter, create, set, remove, removeAll, NOBODY } from '../testing/shorthands.ts';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
 
 describe('Sessions', () => {
   it('expiring or closing a session deletes all its ephemeral znodes in one zxid', () => {

@@ -27,14 +27,14 @@ import {
   type Zxid,
 } from '@zkl/wire';
 import { createsContainer, isImplicitMarker } from '@zkl/wire/internal';
-import type { ChangeHistory } from '../history/change-history.js';
-import type { ColumnStore } from '../store/column-store.js';
-import type { StateLimits } from '../limits.js';
-import { CREATES, CVERSION, FAMILY } from '../store/node-fields.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
-import { UndoLog } from '../store/undo-log.js';
-import type { Moment } from '../store/write-stamps.js';
+import type { ChangeHistory } from '../history/change-history.ts';
+import type { ColumnStore } from '../store/column-store.ts';
+import type { StateLimits } from '../limits.ts';
+import { CREATES, CVERSION, FAMILY } from '../store/node-fields.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import { errorAt, zxidOf, type TreeWriter } from './tree-writer.ts';
+import { UndoLog } from '../store/undo-log.ts';
+import type { Moment } from '../store/write-stamps.ts';
 
 /**
  * The overhead that each operation counts against `transactionBytesMax`, besides its result data.

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '@zkl/wire';
-import { ChangeHistory } from '../history/change-history.js';
-import { bytesOf, Feeder } from '../testing/block-feeder.js';
-import { namesOf, stream } from '../testing/dump.js';
+import { ChangeHistory } from '../history/change-history.ts';
+import { bytesOf, Feeder } from '../testing/block-feeder.ts';
+import { namesOf, stream } from '../testing/dump.ts';
 import {
   statOf,
   codesOf,
@@ -14,8 +14,8 @@ import {
   check,
   removeAll,
   get,
-} from '../testing/shorthands.js';
-import { ZnodeStateMachine } from '../znode-state-machine.js';
+} from '../testing/shorthands.ts';
+import { ZnodeStateMachine } from '../znode-state-machine.ts';
 
 describe('zxid', () => {
   it('a transaction uses one zxid for all its operations, even if it fails', () => {

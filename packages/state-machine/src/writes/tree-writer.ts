@@ -25,18 +25,18 @@ import {
   type Zxid,
 } from '@zkl/wire';
 import { KIND_CREATE_WITH_CONTAINERS, LEVEL_OF_IMPLICIT_CONTAINERS, LEVEL_OF_LASTING_VALUES } from '@zkl/wire/internal';
-import { isAssignment, WORKERS } from '../partition-assignment-mark.js';
-import { PathBuilder, type ChangeRecorder } from '../history/change-recorder.js';
-import type { StoredAcl } from '../store/acl-table.js';
-import type { ColumnStore } from '../store/column-store.js';
-import type { StateLimits } from '../limits.js';
-import { ORIGIN_EXPLICIT, ORIGIN_IMPLICIT, ORIGIN_UNKNOWN } from '../store/znode-lifetimes.js';
-import { highWord, lowWord } from '../store/node-fields.js';
-import { copyBytes } from '../store/node-table.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import type { Moment } from '../store/write-stamps.js';
-import type { AclGuard } from './acl-guard.js';
-import type { Rules } from './cluster-rules.js';
+import { isAssignment, WORKERS } from '../partition-assignment-mark.ts';
+import { PathBuilder, type ChangeRecorder } from '../history/change-recorder.ts';
+import type { StoredAcl } from '../store/acl-table.ts';
+import type { ColumnStore } from '../store/column-store.ts';
+import type { StateLimits } from '../limits.ts';
+import { ORIGIN_EXPLICIT, ORIGIN_IMPLICIT, ORIGIN_UNKNOWN } from '../store/znode-lifetimes.ts';
+import { highWord, lowWord } from '../store/node-fields.ts';
+import { copyBytes } from '../store/node-table.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import type { Moment } from '../store/write-stamps.ts';
+import type { AclGuard } from './acl-guard.ts';
+import type { Rules } from './cluster-rules.ts';
 
 /** The number of digits in a sequential znode's suffix, which is formatted like `%010d`. */
 const SUFFIX_DIGITS = 10;

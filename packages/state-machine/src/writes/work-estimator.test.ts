@@ -1,7 +1,7 @@
 import { encodeCommand, type Command, type CommandTags } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { Feeder } from '../testing/block-feeder.js';
-import { check, create, get, NOBODY, remove, removeAll, set } from '../testing/shorthands.js';
+import { Feeder } from '../testing/block-feeder.ts';
+import { check, create, get, NOBODY, remove, removeAll, set } from '../testing/shorthands.ts';
 
 function setUp() {
   const feeder = new Feeder();

@@ -1,10 +1,10 @@
 import { CommandReader, Cursor, KIND_CHECK, KIND_CHECK_ABSENT } from '@zkl/wire';
 import { COMMAND_KINDS, type KindName } from '@zkl/wire/internal';
-import type { ColumnStore } from '../store/column-store.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import { measureSubtree } from './measure-subtree.js';
-import type { TransactionApplier } from './transaction-applier.js';
-import { ANY_VERSION, type TreeWriter } from './tree-writer.js';
+import type { ColumnStore } from '../store/column-store.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import { measureSubtree } from './measure-subtree.ts';
+import type { TransactionApplier } from './transaction-applier.ts';
+import { ANY_VERSION, type TreeWriter } from './tree-writer.ts';
 
 /** Copying this many bytes of a value takes about as long as changing a znode. */
 const BYTES_PER_CHANGE = 2_048;

@@ -25,20 +25,20 @@ import {
   SET_RESULT_WORDS,
 } from '@zkl/wire';
 import { KIND_CREATE_WITH_CONTAINERS, KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
-import type { ChangeHistory } from '../history/change-history.js';
-import { ChangeRecorder } from '../history/change-recorder.js';
-import type { ColumnStore } from '../store/column-store.js';
-import { COUNT_NODES_MAX, type StateLimits } from '../limits.js';
-import { AclGuard } from './acl-guard.js';
-import type { Register } from './guess-register.js';
-import type { Rules } from './cluster-rules.js';
-import { SessionApplier, type BeforeValueReaped } from './session-applier.js';
-import { NO_SLOT } from '../store/slot-hash-index.js';
-import { TransactionApplier } from './transaction-applier.js';
-import { errorAt, TreeWriter, zxidOf } from './tree-writer.js';
-import type { Moment } from '../store/write-stamps.js';
-import { measureSubtree } from './measure-subtree.js';
-import { WorkEstimator } from './work-estimator.js';
+import type { ChangeHistory } from '../history/change-history.ts';
+import { ChangeRecorder } from '../history/change-recorder.ts';
+import type { ColumnStore } from '../store/column-store.ts';
+import { COUNT_NODES_MAX, type StateLimits } from '../limits.ts';
+import { AclGuard } from './acl-guard.ts';
+import type { Register } from './guess-register.ts';
+import type { Rules } from './cluster-rules.ts';
+import { SessionApplier, type BeforeValueReaped } from './session-applier.ts';
+import { NO_SLOT } from '../store/slot-hash-index.ts';
+import { TransactionApplier } from './transaction-applier.ts';
+import { errorAt, TreeWriter, zxidOf } from './tree-writer.ts';
+import type { Moment } from '../store/write-stamps.ts';
+import { measureSubtree } from './measure-subtree.ts';
+import { WorkEstimator } from './work-estimator.ts';
 
 /**
  * The outcome of a write: its result or, for a successful set, the slot of the znode. Sets are the

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { isBuiltin } from 'node:module';
 import { dirname } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { loadEsbuild, type Plugin } from './esbuild.js';
+import { loadEsbuild, type Plugin } from './esbuild.ts';
 
 /** A module that is not in the bundle: a package, a built-in module, or a replaced one. */
 export interface External {

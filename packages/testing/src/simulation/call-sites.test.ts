@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeCall, SiteCoverage, SiteNames } from './call-sites.js';
+import { describeCall, SiteCoverage, SiteNames } from './call-sites.ts';
 
 test.each<[unknown, string]>([
   ['select * from "public"."accounts" where id = 7', 'call SELECT public.accounts'],

@@ -1,7 +1,7 @@
 /** Sends what an entry file's logger writes to stdout and stderr to the trace. */
 import fs from 'node:fs';
-import { replace } from '../virtual-time/virtual-globals.js';
-import { running, type ScheduledProcess } from './scheduler.js';
+import { replace } from '../virtual-time/virtual-globals.ts';
+import { running, type ScheduledProcess } from './scheduler.ts';
 
 const captured = new WeakSet<ScheduledProcess>();
 

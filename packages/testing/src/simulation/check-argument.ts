@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { TestClusterError } from '../errors.js';
+import { TestClusterError } from '../errors.ts';
 
 /** @throws {@link TestClusterError} `BAD_ARGUMENTS` unless the value is valid. */
 export function check(isValid: boolean, name: string, value: unknown, rule: string): void {

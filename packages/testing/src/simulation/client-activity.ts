@@ -6,9 +6,9 @@ import {
   type ObservedOperation,
   type Operation,
 } from '@zkl/client-sdk/internal';
-import type { CallType, FaultInjector, Target } from './faults.js';
-import type { ScheduledProcess } from './scheduler.js';
-import { show } from './trace.js';
+import type { CallType, FaultInjector, Target } from './faults.ts';
+import type { ScheduledProcess } from './scheduler.ts';
+import { show } from './trace.ts';
 
 type Reply = Parameters<ObservedOperation['onReply']>[0];
 type Step = { readonly kind: string; readonly path?: string | undefined; readonly data?: Uint8Array | null };

@@ -1,9 +1,9 @@
 /**
  * Replaces the clocks that read the system's time without calling `Date.now` or `performance.now`.
  */
-import { replace, type Sources } from '../virtual-time/virtual-globals.js';
-import { running } from './scheduler.js';
-import { wrap } from './wrap-builtins.js';
+import { replace, type Sources } from '../virtual-time/virtual-globals.ts';
+import { running } from './scheduler.ts';
+import { wrap } from './wrap-builtins.ts';
 
 type Zoned = Record<'toPlainDateTime' | 'toPlainDate' | 'toPlainTime', () => unknown>;
 interface TemporalApi {

@@ -5,13 +5,13 @@ import { dirname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { format, types } from 'node:util';
 import { runInThisContext } from 'node:vm';
-import { TestClusterError } from '../errors.js';
-import type { RunOptions } from './public-types.js';
-import { bundle, type External, type Host } from './bundle-entry-file.js';
-import { check } from './check-argument.js';
-import { captureOutput } from './capture-output.js';
-import { context, type ScheduledProcess } from './scheduler.js';
-import { addSourceMap } from './source-maps.js';
+import { TestClusterError } from '../errors.ts';
+import type { RunOptions } from './public-types.ts';
+import { bundle, type External, type Host } from './bundle-entry-file.ts';
+import { check } from './check-argument.ts';
+import { captureOutput } from './capture-output.ts';
+import { context, type ScheduledProcess } from './scheduler.ts';
+import { addSourceMap } from './source-maps.ts';
 
 type Program = (host: Host, ...globals: unknown[]) => Promise<void>;
 

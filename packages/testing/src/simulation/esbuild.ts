@@ -1,7 +1,7 @@
 /** esbuild comes from the application's project, because only entry files need it. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { TestClusterError } from '../errors.js';
+import { TestClusterError } from '../errors.ts';
 
 type Import = Readonly<
   Record<'path' | 'importer' | 'resolveDir' | 'kind' | 'namespace', string> & { pluginData: unknown }

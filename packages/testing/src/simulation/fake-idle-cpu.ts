@@ -1,8 +1,8 @@
 /** Makes CPU and event loop look nearly idle, so that no application sheds load in a simulation. */
 import os from 'node:os';
 import perfHooks, { type EventLoopUtilization } from 'node:perf_hooks';
-import { runningApplication, type ScheduledProcess } from './scheduler.js';
-import { wrap, type Wrapper } from './wrap-builtins.js';
+import { runningApplication, type ScheduledProcess } from './scheduler.ts';
+import { wrap, type Wrapper } from './wrap-builtins.ts';
 
 const UTILIZATION = 0.01;
 /** The CPU time of each measurement, so that a loop that waits for CPU time ends. */

@@ -1,6 +1,6 @@
 /** What can go wrong at a call, and how often targeted seeds try it. */
-import type { FaultKind } from './public-types.js';
-import type { FaultPoint, PointType } from './fault-point-profile.js';
+import type { FaultKind } from './public-types.ts';
+import type { FaultPoint, PointType } from './fault-point-profile.ts';
 
 /** The settings that replace the random ones of a fault. */
 export interface FaultSettings {

@@ -1,5 +1,5 @@
-import type { FaultKind } from './public-types.js';
-import { fieldOf, SiteNames, type CallDescription } from './call-sites.js';
+import type { FaultKind } from './public-types.ts';
+import { fieldOf, SiteNames, type CallDescription } from './call-sites.ts';
 
 /** The request or response of a remote call, or a read or write in zkl. */
 export type PointType = 'request' | 'response' | 'emptyResponse' | 'read' | 'write';

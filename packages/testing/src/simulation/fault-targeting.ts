@@ -1,7 +1,7 @@
-import type { FaultKind } from './public-types.js';
-import type { CallProfile, FaultPoint } from './fault-point-profile.js';
-import { isInstant } from './fault-choices.js';
-import { isFrequent, type PlannedFault, type TargetedPlan } from './targeted-fault-plan.js';
+import type { FaultKind } from './public-types.ts';
+import type { CallProfile, FaultPoint } from './fault-point-profile.ts';
+import { isInstant } from './fault-choices.ts';
+import { isFrequent, type PlannedFault, type TargetedPlan } from './targeted-fault-plan.ts';
 
 /** A fault that starts now, and the number of the call at its point. */
 export type DueFault = PlannedFault & { readonly trigger: string };

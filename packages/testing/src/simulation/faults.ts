@@ -1,11 +1,11 @@
-import type { Directions, Party } from '../memory-network.js';
-import type { TestCluster } from '../test-cluster.js';
-import { Random } from '../virtual-time/random.js';
-import { CALL_FAULTS, type FaultKind } from './public-types.js';
-import { responseTypeOf, type PointType } from './fault-point-profile.js';
-import { describeCall, type CallDescription, type SiteCoverage } from './call-sites.js';
-import type { ScheduledProcess, Scheduler } from './scheduler.js';
-import type { Targeting } from './fault-targeting.js';
+import type { Directions, Party } from '../memory-network.ts';
+import type { TestCluster } from '../test-cluster.ts';
+import { Random } from '../virtual-time/random.ts';
+import { CALL_FAULTS, type FaultKind } from './public-types.ts';
+import { responseTypeOf, type PointType } from './fault-point-profile.ts';
+import { describeCall, type CallDescription, type SiteCoverage } from './call-sites.ts';
+import type { ScheduledProcess, Scheduler } from './scheduler.ts';
+import type { Targeting } from './fault-targeting.ts';
 
 /** The faults of a run by number, each with the call that triggered it, such as `write#2`. */
 export type Injected = ReadonlyMap<number, string>;

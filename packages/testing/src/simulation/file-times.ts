@@ -4,10 +4,10 @@
  */
 import fs, { type BigIntStats, type Stats } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
-import { noteRealValue } from './unsimulated-values.js';
-import { context, running, type ScheduledProcess, type Scheduler } from './scheduler.js';
-import { siteOf } from './trace.js';
-import { mapResult, wrap, type Wrapper } from './wrap-builtins.js';
+import { noteRealValue } from './unsimulated-values.ts';
+import { context, running, type ScheduledProcess, type Scheduler } from './scheduler.ts';
+import { siteOf } from './trace.ts';
+import { mapResult, wrap, type Wrapper } from './wrap-builtins.ts';
 
 type Times = Record<'atime' | 'mtime' | 'ctime' | 'birthtime', number>;
 

@@ -1,14 +1,14 @@
 import { syncBuiltinESMExports } from 'node:module';
-import { installFileTimes } from './file-times.js';
-import { installGuards } from './real-io-guards.js';
-import { installKeys } from './seeded-keys.js';
-import { installLoad } from './fake-idle-cpu.js';
-import { installNodeGlobals } from './node-globals.js';
-import { installOutput } from './capture-output.js';
-import { installProcessGlobals } from './process-globals.js';
-import { installRealValues } from './unsimulated-values.js';
-import { installRunnerImports } from './vitest-imports.js';
-import { installThreadPool } from './thread-pool-waits.js';
+import { installFileTimes } from './file-times.ts';
+import { installGuards } from './real-io-guards.ts';
+import { installKeys } from './seeded-keys.ts';
+import { installLoad } from './fake-idle-cpu.ts';
+import { installNodeGlobals } from './node-globals.ts';
+import { installOutput } from './capture-output.ts';
+import { installProcessGlobals } from './process-globals.ts';
+import { installRealValues } from './unsimulated-values.ts';
+import { installRunnerImports } from './vitest-imports.ts';
+import { installThreadPool } from './thread-pool-waits.ts';
 
 export type {
   FaultKind,
@@ -20,8 +20,8 @@ export type {
   SimulateOptions,
   SimulateResult,
   Simulation,
-} from './public-types.js';
-export { simulate } from './simulate.js';
+} from './public-types.ts';
+export { simulate } from './simulate.ts';
 
 // At import, because CommonJS modules that are loaded later keep references to the functions.
 // Outside a simulation each replacement calls the original.

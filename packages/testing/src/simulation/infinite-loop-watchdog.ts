@@ -4,8 +4,8 @@
  */
 import { runInThisContext } from 'node:vm';
 import { isMainThread, Worker } from 'node:worker_threads';
-import { placeOf, siteOf } from './trace.js';
-import { writeFatal } from './write-fatal.js';
+import { placeOf, siteOf } from './trace.ts';
+import { writeFatal } from './write-fatal.ts';
 
 const REPORT = 'zkl.simulation.reportHang';
 /** Loading a large package takes seconds. */

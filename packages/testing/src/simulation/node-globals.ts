@@ -3,13 +3,13 @@ import nodeCrypto from 'node:crypto';
 import { EventEmitter, on } from 'node:events';
 import timers from 'node:timers';
 import timerPromises from 'node:timers/promises';
-import { TestClusterError } from '../errors.js';
-import { Random } from '../virtual-time/random.js';
-import { fillRandom, installGlobals, replace, replaceTimers, type Sources } from '../virtual-time/virtual-globals.js';
-import { installClocks } from './clocks.js';
-import { countedRunning } from './real-io-guards.js';
-import { context, running } from './scheduler.js';
-import { placeOf, siteOf } from './trace.js';
+import { TestClusterError } from '../errors.ts';
+import { Random } from '../virtual-time/random.ts';
+import { fillRandom, installGlobals, replace, replaceTimers, type Sources } from '../virtual-time/virtual-globals.ts';
+import { installClocks } from './clocks.ts';
+import { countedRunning } from './real-io-guards.ts';
+import { context, running } from './scheduler.ts';
+import { placeOf, siteOf } from './trace.ts';
 
 type Options = { signal?: AbortSignal; ref?: boolean } | undefined;
 

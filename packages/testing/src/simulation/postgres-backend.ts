@@ -5,11 +5,11 @@
  * PostgreSQL wakes waiters in no repeatable order. So a statement that would wait is cancelled by
  * `lock_timeout`, undone, and repeated in virtual time. To the application it has arrived later.
  */
-import { TestClusterError } from '../errors.js';
-import type { PostgresPool } from './public-types.js';
-import type { Perform } from './remote-call.js';
-import type { ScheduledProcess } from './scheduler.js';
-import { show } from './trace.js';
+import { TestClusterError } from '../errors.ts';
+import type { PostgresPool } from './public-types.ts';
+import type { Perform } from './remote-call.ts';
+import type { ScheduledProcess } from './scheduler.ts';
+import { show } from './trace.ts';
 
 interface RealConnection {
   query(...values: unknown[]): Promise<unknown>;

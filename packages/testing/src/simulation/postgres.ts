@@ -1,10 +1,10 @@
 /** Implements `SimulatedProcess.postgres`: the application's side of a pool and its connections. */
 import { EventEmitter } from 'node:events';
-import type { PostgresPool } from './public-types.js';
-import { check } from './check-argument.js';
-import { connectionsMaxOf, PostgresBackend } from './postgres-backend.js';
-import { connectionReset, LATENCY_MS_MAX, type Send } from './remote-call.js';
-import type { ScheduledProcess } from './scheduler.js';
+import type { PostgresPool } from './public-types.ts';
+import { check } from './check-argument.ts';
+import { connectionsMaxOf, PostgresBackend } from './postgres-backend.ts';
+import { connectionReset, LATENCY_MS_MAX, type Send } from './remote-call.ts';
+import type { ScheduledProcess } from './scheduler.ts';
 
 class Connection extends EventEmitter {
   readonly #send: Send;

@@ -1,9 +1,9 @@
 /** Gives each simulated process its own signals, its own exit, and clients of its cluster. */
 import { runInThisContext } from 'node:vm';
 import { CLIENT_INTERCEPTOR } from '@zkl/client-sdk/internal';
-import { replace } from '../virtual-time/virtual-globals.js';
-import { running, type ScheduledProcess } from './scheduler.js';
-import { placeOf, siteOf } from './trace.js';
+import { replace } from '../virtual-time/virtual-globals.ts';
+import { running, type ScheduledProcess } from './scheduler.ts';
+import { placeOf, siteOf } from './trace.ts';
 
 const OWN_EVENT = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/;
 const EMITTER_METHODS = [

@@ -1,5 +1,5 @@
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
-import type { TestCluster, TestClusterOptions } from '../test-cluster.js';
+import type { TestCluster, TestClusterOptions } from '../test-cluster.ts';
 
 export const CALL_FAULTS = ['slowCall', 'lostRequest', 'lostResponse'] as const;
 export const FAULT_KINDS = [

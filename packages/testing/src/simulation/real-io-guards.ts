@@ -2,12 +2,12 @@
 import { createHook } from 'node:async_hooks';
 import { Server, Socket } from 'node:net';
 import { BroadcastChannel, MessagePort, Worker } from 'node:worker_threads';
-import { TestClusterError } from '../errors.js';
-import { replace } from '../virtual-time/virtual-globals.js';
-import { isLoadingModule, onPromise } from './vitest-imports.js';
-import { running, type ScheduledProcess } from './scheduler.js';
-import { placeOf, siteOf } from './trace.js';
-import { writeFatal } from './write-fatal.js';
+import { TestClusterError } from '../errors.ts';
+import { replace } from '../virtual-time/virtual-globals.ts';
+import { isLoadingModule, onPromise } from './vitest-imports.ts';
+import { running, type ScheduledProcess } from './scheduler.ts';
+import { placeOf, siteOf } from './trace.ts';
+import { writeFatal } from './write-fatal.ts';
 
 /** Async resources that depend on other programs or on real time. */
 const UNCONTROLLED =

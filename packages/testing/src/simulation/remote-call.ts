@@ -1,9 +1,9 @@
 import { types } from 'node:util';
-import type { Remote } from './public-types.js';
-import type { CallFault, FaultInjector, Target } from './faults.js';
-import { isAssertion } from './is-assertion.js';
-import type { ScheduledProcess } from './scheduler.js';
-import { show, siteOf } from './trace.js';
+import type { Remote } from './public-types.ts';
+import type { CallFault, FaultInjector, Target } from './faults.ts';
+import { isAssertion } from './is-assertion.ts';
+import type { ScheduledProcess } from './scheduler.ts';
+import { show, siteOf } from './trace.ts';
 
 export const LATENCY_MS_MAX = 5;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { schedule, Schedules, type ScheduleOptions } from '@zkl/client-sdk';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { simulate, type Scenario } from './index.js';
+import { simulate, type Scenario } from './index.ts';
 
 const OPTIONS = { seeds: 2, minimise: false, ioTimeoutMs: 240_000 };
 

@@ -1,8 +1,8 @@
 /** Brings the jobs of `schedule` into a run that would end before their first time. */
 import { posix } from 'node:path';
 import { Schedules } from '@zkl/client-sdk';
-import type { TestCluster } from '../test-cluster.js';
-import { WALL_START_MS, type Scheduler, type SeenJob } from './scheduler.js';
+import type { TestCluster } from '../test-cluster.ts';
+import { WALL_START_MS, type Scheduler, type SeenJob } from './scheduler.ts';
 
 /** As long as a job for midnight waits after the usual start. */
 const LEAD_MS = 30_000;

@@ -3,11 +3,11 @@ import { EventEmitter } from 'node:events';
 import { setImmediate, setTimeout } from 'node:timers';
 import { inspect } from 'node:util';
 import type { ClientInterceptor } from '@zkl/client-sdk/internal';
-import { TestClusterError } from '../errors.js';
-import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.js';
-import { isAssertion } from './is-assertion.js';
-import { placeOf, shorten, type Site, type TraceEvent } from './trace.js';
-import { expectProgress } from './infinite-loop-watchdog.js';
+import { TestClusterError } from '../errors.ts';
+import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.ts';
+import { isAssertion } from './is-assertion.ts';
+import { placeOf, shorten, type Site, type TraceEvent } from './trace.ts';
+import { expectProgress } from './infinite-loop-watchdog.ts';
 
 /** Whom the running code belongs to: a process, or a real call that is being served. */
 export const context: AsyncLocalStorage<{

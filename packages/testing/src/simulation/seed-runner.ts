@@ -1,12 +1,12 @@
-import type { Scenario, SimulateOptions } from './public-types.js';
-import { CallProfile } from './fault-point-profile.js';
-import type { SiteCoverage } from './call-sites.js';
-import type { Injected } from './faults.js';
-import { ioHook } from './real-io-guards.js';
-import { perform, type Run } from './single-run.js';
-import { planJobs, type JobPlan } from './scheduled-jobs.js';
-import { firstSeedOfBlock, isTargeted, TargetedPlan } from './targeted-fault-plan.js';
-import { Targeting } from './fault-targeting.js';
+import type { Scenario, SimulateOptions } from './public-types.ts';
+import { CallProfile } from './fault-point-profile.ts';
+import type { SiteCoverage } from './call-sites.ts';
+import type { Injected } from './faults.ts';
+import { ioHook } from './real-io-guards.ts';
+import { perform, type Run } from './single-run.ts';
+import { planJobs, type JobPlan } from './scheduled-jobs.ts';
+import { firstSeedOfBlock, isTargeted, TargetedPlan } from './targeted-fault-plan.ts';
+import { Targeting } from './fault-targeting.ts';
 
 /** Repeats a run, with some of its faults. Default: all. */
 export type Replay = (only?: Injected) => Promise<Run>;

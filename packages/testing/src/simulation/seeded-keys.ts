@@ -3,11 +3,11 @@
  * which gives the type and size of the seeded one. Seeded keys are not secure.
  */
 import nodeCrypto, { KeyObject, type ECDH, type webcrypto } from 'node:crypto';
-import { Random } from '../virtual-time/random.js';
-import { fillRandom } from '../virtual-time/virtual-globals.js';
-import { noteRealValue } from './unsimulated-values.js';
-import { runningApplication, type ScheduledProcess } from './scheduler.js';
-import { mapResult, wrap, type Wrapper } from './wrap-builtins.js';
+import { Random } from '../virtual-time/random.ts';
+import { fillRandom } from '../virtual-time/virtual-globals.ts';
+import { noteRealValue } from './unsimulated-values.ts';
+import { runningApplication, type ScheduledProcess } from './scheduler.ts';
+import { mapResult, wrap, type Wrapper } from './wrap-builtins.ts';
 
 type Pair = Record<'publicKey' | 'privateKey', unknown>;
 type PairOptions = {

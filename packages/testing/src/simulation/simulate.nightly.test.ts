@@ -19,7 +19,7 @@ import {
   type SimulatedProcess,
   type SimulateOptions,
   type Simulation,
-} from './index.js';
+} from './index.ts';
 
 const ignore = (): void => undefined;
 const ONE: SimulateOptions = { seed: 1, minimise: false, ioTimeoutMs: 240_000 };

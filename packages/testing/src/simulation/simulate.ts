@@ -1,15 +1,15 @@
-import { TestClusterError } from '../errors.js';
-import type { Scenario, SimulateOptions, SimulateResult } from './public-types.js';
-import { SiteCoverage } from './call-sites.js';
-import { check } from './check-argument.js';
-import { realValuesOf } from './unsimulated-values.js';
-import type { Run } from './single-run.js';
-import { running } from './scheduler.js';
-import { SeedRunner, type Replay } from './seed-runner.js';
-import { withSourcePositions } from './source-maps.js';
-import { isTargeted } from './targeted-fault-plan.js';
-import { difference, excerpt, format } from './trace.js';
-import { checkSetupArguments } from '../setup-arguments.js';
+import { TestClusterError } from '../errors.ts';
+import type { Scenario, SimulateOptions, SimulateResult } from './public-types.ts';
+import { SiteCoverage } from './call-sites.ts';
+import { check } from './check-argument.ts';
+import { realValuesOf } from './unsimulated-values.ts';
+import type { Run } from './single-run.ts';
+import { running } from './scheduler.ts';
+import { SeedRunner, type Replay } from './seed-runner.ts';
+import { withSourcePositions } from './source-maps.ts';
+import { isTargeted } from './targeted-fault-plan.ts';
+import { difference, excerpt, format } from './trace.ts';
+import { checkSetupArguments } from '../setup-arguments.ts';
 
 const SEED_RULE = 'a positive integer, or a negative one for a targeted seed';
 const OPTIONS = [

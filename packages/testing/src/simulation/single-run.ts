@@ -1,22 +1,22 @@
-import { TestClusterError } from '../errors.js';
-import { CLIENTS } from '../memory-network.js';
-import { startTestCluster, type TestCluster } from '../test-cluster.js';
+import { TestClusterError } from '../errors.ts';
+import { CLIENTS } from '../memory-network.ts';
+import { startTestCluster, type TestCluster } from '../test-cluster.ts';
 import {
   FAULT_KINDS,
   type Scenario,
   type SimulatedProcess,
   type SimulateOptions,
   type Simulation,
-} from './public-types.js';
-import { Application } from './application-instance.js';
-import { check } from './check-argument.js';
-import { FaultInjector, type FaultOptions } from './faults.js';
-import { rejectFakeTimers } from './node-globals.js';
-import { startJobs, type JobPlan } from './scheduled-jobs.js';
-import { running, Scheduler } from './scheduler.js';
-import { siteOf } from './trace.js';
-import { expectProgress } from './infinite-loop-watchdog.js';
-import { checkSetupArguments } from '../setup-arguments.js';
+} from './public-types.ts';
+import { Application } from './application-instance.ts';
+import { check } from './check-argument.ts';
+import { FaultInjector, type FaultOptions } from './faults.ts';
+import { rejectFakeTimers } from './node-globals.ts';
+import { startJobs, type JobPlan } from './scheduled-jobs.ts';
+import { running, Scheduler } from './scheduler.ts';
+import { siteOf } from './trace.ts';
+import { expectProgress } from './infinite-loop-watchdog.ts';
+import { checkSetupArguments } from '../setup-arguments.ts';
 
 /** Few ticks, because they are most of the work of an idle cluster. */
 const TIMING = { tickMs: 100, heartbeatMs: 200, electionTimeoutMs: 1_000 };

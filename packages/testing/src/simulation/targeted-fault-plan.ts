@@ -2,9 +2,9 @@
  * Distributes faults over a block of targeted runs, from the profile of a run without faults. No
  * run depends on the outcome of another, so each can be replayed alone.
  */
-import { Random } from '../virtual-time/random.js';
-import type { CallProfile, FaultPoint } from './fault-point-profile.js';
-import { choicesOf, isInstant, type Choice, type FaultSettings } from './fault-choices.js';
+import { Random } from '../virtual-time/random.ts';
+import type { CallProfile, FaultPoint } from './fault-point-profile.ts';
+import { choicesOf, isInstant, type Choice, type FaultSettings } from './fault-choices.ts';
 
 const BLOCK_RUNS = 20;
 

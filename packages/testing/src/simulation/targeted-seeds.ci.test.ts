@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { simulate, type FaultKind, type Scenario, type SimulateOptions } from './index.js';
+import { simulate, type FaultKind, type Scenario, type SimulateOptions } from './index.ts';
 
 const ignore = (): void => undefined;
 const OPTIONS: SimulateOptions = { seeds: 1, targetedSeeds: 20, ioTimeoutMs: 240_000 };

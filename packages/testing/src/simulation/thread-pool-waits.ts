@@ -2,9 +2,9 @@
 import nodeCrypto from 'node:crypto';
 import type { Transform } from 'node:stream';
 import zlib from 'node:zlib';
-import type { ScheduledProcess } from './scheduler.js';
-import { siteOf } from './trace.js';
-import { wrap, type Call, type Wrapper } from './wrap-builtins.js';
+import type { ScheduledProcess } from './scheduler.ts';
+import { siteOf } from './trace.ts';
+import { wrap, type Call, type Wrapper } from './wrap-builtins.ts';
 
 const WITH_CALLBACK = [
   'argon2',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { difference, excerpt, show, type TraceEvent } from './trace.js';
+import { difference, excerpt, show, type TraceEvent } from './trace.ts';
 
 const event = (key: string, details?: Partial<TraceEvent>): TraceEvent => ({
   atMs: 0,

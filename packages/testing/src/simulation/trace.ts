@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { withSourcePositions } from './source-maps.js';
+import { withSourcePositions } from './source-maps.ts';
 
 /** An event of a run. Most runs pass, so its text is only formatted on demand. */
 export interface TraceEvent {

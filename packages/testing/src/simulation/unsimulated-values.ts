@@ -6,9 +6,9 @@ import nodeCrypto from 'node:crypto';
 import os from 'node:os';
 import perfHooks from 'node:perf_hooks';
 import v8 from 'node:v8';
-import { runningApplication, type ScheduledProcess, type Scheduler } from './scheduler.js';
-import { placeOf, siteOf, type Site } from './trace.js';
-import { wrap, type Wrapper } from './wrap-builtins.js';
+import { runningApplication, type ScheduledProcess, type Scheduler } from './scheduler.ts';
+import { placeOf, siteOf, type Site } from './trace.ts';
+import { wrap, type Wrapper } from './wrap-builtins.ts';
 
 export function noteRealValue({ scheduler: { realValues } }: ScheduledProcess, source: string, site?: Site): void {
   if (!realValues.has(source)) realValues.set(source, site ?? siteOf(noteRealValue));

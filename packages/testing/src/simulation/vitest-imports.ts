@@ -4,9 +4,9 @@
  * also waits for a top-level `await`, which may need virtual time to pass.
  */
 import { MessagePort } from 'node:worker_threads';
-import { running } from './scheduler.js';
-import { siteOf } from './trace.js';
-import { wrap } from './wrap-builtins.js';
+import { running } from './scheduler.ts';
+import { siteOf } from './trace.ts';
+import { wrap } from './wrap-builtins.ts';
 
 /** The calls of Vite that load a module. Other messages, such as logs, may get no response. */
 const LOADS_MODULE = /\b(fetchModule|resolveId) .*node_modules.vite/;

@@ -1,7 +1,7 @@
 /** Replaces functions of Node.js with wrappers that call the original. */
 import { types } from 'node:util';
-import { replace } from '../virtual-time/virtual-globals.js';
-import { running, type ScheduledProcess } from './scheduler.js';
+import { replace } from '../virtual-time/virtual-globals.ts';
+import { running, type ScheduledProcess } from './scheduler.ts';
 
 export type Call = (...values: unknown[]) => unknown;
 export type Wrapper = (owner: ScheduledProcess, real: Call, values: unknown[], self: unknown) => unknown;

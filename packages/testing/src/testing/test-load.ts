@@ -1,6 +1,6 @@
 import type { Client } from '@zkl/client-sdk';
-import type { TestCluster } from '../test-cluster.js';
-import { waitUntil } from '../wait-until.js';
+import type { TestCluster } from '../test-cluster.ts';
+import { waitUntil } from '../wait-until.ts';
 
 /**
  * Generates writes and reads for this package's tests until it is stopped. `stop` rejects if a call

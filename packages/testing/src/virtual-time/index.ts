@@ -1,5 +1,5 @@
 /** Internal: what the simulator shares with `simulate`. Any release may change it. */
-export { EventQueue, UNITS_PER_MS } from './event-queue.js';
-export { Random } from './random.js';
-export { installGlobals } from './virtual-globals.js';
-export { Machine, VirtualProcess } from './virtual-process.js';
+export { EventQueue, UNITS_PER_MS } from './event-queue.ts';
+export { Random } from './random.ts';
+export { installGlobals } from './virtual-globals.ts';
+export { Machine, VirtualProcess } from './virtual-process.ts';

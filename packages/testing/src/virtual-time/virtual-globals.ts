@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import os from 'node:os';
-import type { Random } from './random.js';
-import type { VirtualProcess } from './virtual-process.js';
+import type { Random } from './random.ts';
+import type { VirtualProcess } from './virtual-process.ts';
 
 /** What the running code should use. With undefined it gets the real timers, clock or numbers. */
 export interface Sources {

@@ -1,5 +1,5 @@
-import { UNITS_PER_MS, type EventQueue } from './event-queue.js';
-import type { Random } from './random.js';
+import { UNITS_PER_MS, type EventQueue } from './event-queue.ts';
+import type { Random } from './random.ts';
 
 /**
  * Tracks which simulated process is running. The code of each event belongs to one process, and so

@@ -8,11 +8,11 @@
  * ```
  */
 
-import type { Acl, AuthId } from './acl.js';
-import { ByteWriter } from '../encoding/byte-writer.js';
-import { Cursor } from '../encoding/cursor.js';
-import { ACL_BYTES_MAX, ACL_ENTRIES_MAX, AUTH_IDS_MAX } from '../limits.js';
-import { countCodePoints, readUtf8 } from '../encoding/utf8.js';
+import type { Acl, AuthId } from './acl.ts';
+import { ByteWriter } from '../encoding/byte-writer.ts';
+import { Cursor } from '../encoding/cursor.ts';
+import { ACL_BYTES_MAX, ACL_ENTRIES_MAX, AUTH_IDS_MAX } from '../limits.ts';
+import { countCodePoints, readUtf8 } from '../encoding/utf8.ts';
 
 /** The bytes of OPEN_ACL, one per character. */
 const ENCODED_OPEN_ACL = '\x01\x3e\x05world\x06anyone';

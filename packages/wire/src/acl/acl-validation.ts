@@ -1,7 +1,7 @@
-import { encodeAcl } from './acl-codec.js';
-import { isOpenAcl, OPEN_ACL, type Acl, type AclEntry, type AuthId } from './acl.js';
-import { parseNetwork } from './ip-network.js';
-import { ACL_BYTES_MAX, ACL_ENTRIES_MAX } from '../limits.js';
+import { encodeAcl } from './acl-codec.ts';
+import { isOpenAcl, OPEN_ACL, type Acl, type AclEntry, type AuthId } from './acl.ts';
+import { parseNetwork } from './ip-network.ts';
+import { ACL_BYTES_MAX, ACL_ENTRIES_MAX } from '../limits.ts';
 
 /** Whether an entry has a supported scheme, and an id that is well-formed for that scheme. */
 export function isValidAclEntry({ scheme, id }: AuthId): boolean {

@@ -1,8 +1,8 @@
 import { BlockList } from 'node:net';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeAcl, encodeAcl, isEncodedOpenAcl } from './acl-codec.js';
-import { isValidAclEntry, normalizeAcl } from './acl-validation.js';
+import { decodeAcl, encodeAcl, isEncodedOpenAcl } from './acl-codec.ts';
+import { isValidAclEntry, normalizeAcl } from './acl-validation.ts';
 import {
   aclPermissions,
   OPEN_ACL,
@@ -12,9 +12,9 @@ import {
   PERMISSION_WRITE,
   SUPER_AUTH_ID,
   type AclEntry,
-} from './acl.js';
-import { ACL_BYTES_MAX, ACL_ENTRIES_MAX } from '../limits.js';
-import { acl } from '../testing/arbitraries.js';
+} from './acl.ts';
+import { ACL_BYTES_MAX, ACL_ENTRIES_MAX } from '../limits.ts';
+import { acl } from '../testing/arbitraries.ts';
 
 const entry = (scheme: string, id: string, permissions = PERMISSION_READ): AclEntry => ({ permissions, scheme, id });
 const contains = (network: string, address: string): boolean =>

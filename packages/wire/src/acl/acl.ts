@@ -3,7 +3,7 @@
  * and the ZooKeeper front end checks reads and events with the same function.
  */
 
-import { isInNetwork, parseNetwork, parseSocketAddress, type Address } from './ip-network.js';
+import { isInNetwork, parseNetwork, parseSocketAddress, type Address } from './ip-network.ts';
 
 export const PERMISSION_READ = 1;
 export const PERMISSION_WRITE = 2;

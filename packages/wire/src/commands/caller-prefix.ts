@@ -1,4 +1,4 @@
-import { KIND_AS, KIND_KEEPS_QUOTAS, KIND_MASK } from './command-layout.js';
+import { KIND_AS, KIND_KEEPS_QUOTAS, KIND_MASK } from './command-layout.ts';
 
 /**
  * Prefixes an encoded command, which must have a write id, with the name of its authenticated

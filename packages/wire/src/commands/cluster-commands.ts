@@ -1,6 +1,6 @@
-import type { ByteWriter } from '../encoding/byte-writer.js';
-import type { Cursor } from '../encoding/cursor.js';
-import { HISTORY_ID_BYTES } from '../limits.js';
+import type { ByteWriter } from '../encoding/byte-writer.ts';
+import type { Cursor } from '../encoding/cursor.ts';
+import { HISTORY_ID_BYTES } from '../limits.ts';
 
 export const KIND_RAISE_LEVEL = 23;
 export const KIND_SET_LIMITS = 24;

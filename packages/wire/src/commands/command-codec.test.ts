@@ -1,11 +1,11 @@
 import { sample } from '@zkl/dev-tools/sample';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { encodeCommand, isValidWriteId, type CommandTags } from './command-codec.js';
-import { decodeCommand } from './command-decoder.js';
-import { CommandReader } from './command-reader.js';
-import type { Command } from './commands.js';
-import { command, guard, guardedCommand, ruleCommand, session } from '../testing/arbitraries.js';
+import { encodeCommand, isValidWriteId, type CommandTags } from './command-codec.ts';
+import { decodeCommand } from './command-decoder.ts';
+import { CommandReader } from './command-reader.ts';
+import type { Command } from './commands.ts';
+import { command, guard, guardedCommand, ruleCommand, session } from '../testing/arbitraries.ts';
 
 const number = fc.oneof(
   fc.integer({ min: 1, max: 300 }),

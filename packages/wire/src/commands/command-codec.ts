@@ -1,8 +1,8 @@
-import { writeAcl, writeAuthIds } from '../acl/acl-codec.js';
-import { isOpenAcl } from '../acl/acl.js';
-import { ByteWriter } from '../encoding/byte-writer.js';
-import { COMMAND_KINDS } from './command-kinds.js';
-import * as k from './command-layout.js';
+import { writeAcl, writeAuthIds } from '../acl/acl-codec.ts';
+import { isOpenAcl } from '../acl/acl.ts';
+import { ByteWriter } from '../encoding/byte-writer.ts';
+import { COMMAND_KINDS } from './command-kinds.ts';
+import * as k from './command-layout.ts';
 import type {
   ClientCommand,
   Command,
@@ -11,10 +11,10 @@ import type {
   TransactionOperation,
   WriteGuard,
   WriteId,
-} from './commands.js';
-import { CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES } from '../limits.js';
-import * as r from './cluster-commands.js';
-import type { SessionId } from '../stat.js';
+} from './commands.ts';
+import { CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES } from '../limits.ts';
+import * as r from './cluster-commands.ts';
+import type { SessionId } from '../stat.ts';
 import {
   checkedCount,
   checkedVersion,
@@ -22,7 +22,7 @@ import {
   writeCompare,
   writeMode,
   writeOperation,
-} from './transaction-codec.js';
+} from './transaction-codec.ts';
 
 const SCRATCH_BYTES = 16_384;
 /** What `encodeCommand` writes to before it knows how long the command is. */

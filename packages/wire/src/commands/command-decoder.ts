@@ -1,7 +1,7 @@
-import { decodeAcl, readAuthIds } from '../acl/acl-codec.js';
-import type { Acl } from '../acl/acl.js';
-import * as k from './command-layout.js';
-import { CommandReader } from './command-reader.js';
+import { decodeAcl, readAuthIds } from '../acl/acl-codec.ts';
+import type { Acl } from '../acl/acl.ts';
+import * as k from './command-layout.ts';
+import { CommandReader } from './command-reader.ts';
 import {
   CREATE_MODES,
   type Command,
@@ -12,13 +12,13 @@ import {
   type TransactionOperation,
   type WriteGuard,
   type WriteId,
-} from './commands.js';
-import * as c from './compare-layout.js';
-import { CompareReader } from './compare-reader.js';
-import { Cursor } from '../encoding/cursor.js';
-import { SECRET_HASH_BYTES } from '../limits.js';
-import type { SessionId, Zxid } from '../stat.js';
-import { countCodePoints, readUtf8 } from '../encoding/utf8.js';
+} from './commands.ts';
+import * as c from './compare-layout.ts';
+import { CompareReader } from './compare-reader.ts';
+import { Cursor } from '../encoding/cursor.ts';
+import { SECRET_HASH_BYTES } from '../limits.ts';
+import type { SessionId, Zxid } from '../stat.ts';
+import { countCodePoints, readUtf8 } from '../encoding/utf8.ts';
 
 /** A command and its tags, as decoded from the log. */
 export interface DecodedCommand {

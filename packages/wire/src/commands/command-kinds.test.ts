@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { COMMAND_KINDS, type KindName, levelToApply } from './command-kinds.js';
-import { CommandReader } from './command-reader.js';
-import { LEVEL_MAX } from './feature-levels.js';
+import { COMMAND_KINDS, type KindName, levelToApply } from './command-kinds.ts';
+import { CommandReader } from './command-reader.ts';
+import { LEVEL_MAX } from './feature-levels.ts';
 
 /** The highest feature level that a released server supports. */
 const RELEASED_LEVEL_MAX = 8;

@@ -1,7 +1,7 @@
-import * as k from './command-layout.js';
-import type { CommandReader } from './command-reader.js';
-import type { Command, TransactionOperation } from './commands.js';
-import * as r from './cluster-commands.js';
+import * as k from './command-layout.ts';
+import type { CommandReader } from './command-reader.ts';
+import type { Command, TransactionOperation } from './commands.ts';
+import * as r from './cluster-commands.ts';
 
 /** The commands, the steps of a transaction, and the prefixes of a command. */
 export type KindName =

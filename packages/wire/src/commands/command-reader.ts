@@ -1,11 +1,11 @@
-import { isEncodedOpenAcl, skipAcl, skipAuthIds, skipText } from '../acl/acl-codec.js';
-import * as k from './command-layout.js';
-import type { Quota } from './commands.js';
-import { CompareReader } from './compare-reader.js';
-import { Cursor } from '../encoding/cursor.js';
-import { CALLER_BYTES_MAX, CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES, SEQUENCE_MAX } from '../limits.js';
-import { isRuleKind, readRuleCommand, type RuleCommand } from './cluster-commands.js';
-import { countCodePoints } from '../encoding/utf8.js';
+import { isEncodedOpenAcl, skipAcl, skipAuthIds, skipText } from '../acl/acl-codec.ts';
+import * as k from './command-layout.ts';
+import type { Quota } from './commands.ts';
+import { CompareReader } from './compare-reader.ts';
+import { Cursor } from '../encoding/cursor.ts';
+import { CALLER_BYTES_MAX, CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES, SEQUENCE_MAX } from '../limits.ts';
+import { isRuleKind, readRuleCommand, type RuleCommand } from './cluster-commands.ts';
+import { countCodePoints } from '../encoding/utf8.ts';
 
 const QUOTA_BOUNDS = 4;
 

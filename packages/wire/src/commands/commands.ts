@@ -8,9 +8,9 @@
  * the results.
  */
 
-import type { Acl, AuthId } from '../acl/acl.js';
-import type { RuleCommand } from './cluster-commands.js';
-import type { SessionId, Zxid } from '../stat.js';
+import type { Acl, AuthId } from '../acl/acl.ts';
+import type { RuleCommand } from './cluster-commands.ts';
+import type { SessionId, Zxid } from '../stat.ts';
 
 /** Identifies a write, so that the cluster applies it only once however often it is retried. */
 export interface WriteId {

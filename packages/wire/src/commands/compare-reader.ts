@@ -1,6 +1,6 @@
-import { Cursor } from '../encoding/cursor.js';
-import { countCodePoints } from '../encoding/utf8.js';
-import * as k from './compare-layout.js';
+import { Cursor } from '../encoding/cursor.ts';
+import { countCodePoints } from '../encoding/utf8.ts';
+import * as k from './compare-layout.ts';
 
 /**
  * Parses a comparison of a transaction without allocating. Its fields describe the last one read.

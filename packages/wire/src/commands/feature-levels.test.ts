@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { OPEN_ACL } from '../acl/acl.js';
-import { encodeCommand } from './command-codec.js';
-import { KIND_AS, KIND_MASK } from './command-layout.js';
-import type { Command } from './commands.js';
-import { LEVEL_OF_CALLERS, levelOfKind } from './feature-levels.js';
+import { OPEN_ACL } from '../acl/acl.ts';
+import { encodeCommand } from './command-codec.ts';
+import { KIND_AS, KIND_MASK } from './command-layout.ts';
+import type { Command } from './commands.ts';
+import { LEVEL_OF_CALLERS, levelOfKind } from './feature-levels.ts';
 
 const id = new Uint8Array(16);
 const session = { epoch: 1, counter: 1 };

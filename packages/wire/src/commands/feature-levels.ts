@@ -1,4 +1,4 @@
-import { KINDS_BY_NUMBER } from './command-kinds.js';
+import { KINDS_BY_NUMBER } from './command-kinds.ts';
 
 /**
  * The release that introduced each *feature level*. During a rolling upgrade, all servers must

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { encodeAcl } from '../acl/acl-codec.js';
-import { OPEN_ACL } from '../acl/acl.js';
-import { encodeCommand } from './command-codec.js';
-import { decodeCommand } from './command-decoder.js';
-import { HAS_SESSION, KIND_CREATE, KIND_GUARDED, KIND_MASK, MODE_HAS_ACL } from './command-layout.js';
-import type { Command, CreateCommand, TransactionCommand } from './commands.js';
-import { AUTH_IDS_MAX } from '../limits.js';
+import { encodeAcl } from '../acl/acl-codec.ts';
+import { OPEN_ACL } from '../acl/acl.ts';
+import { encodeCommand } from './command-codec.ts';
+import { decodeCommand } from './command-decoder.ts';
+import { HAS_SESSION, KIND_CREATE, KIND_GUARDED, KIND_MASK, MODE_HAS_ACL } from './command-layout.ts';
+import type { Command, CreateCommand, TransactionCommand } from './commands.ts';
+import { AUTH_IDS_MAX } from '../limits.ts';
 
 const session = { epoch: 1, counter: 1 };
 const guard = { attachment: 0, authIds: [] };

@@ -6,9 +6,9 @@
  * creates. Stored logs and clients of 0.13 use this mark. Below feature level 7, the step is an
  * ordinary one, and so are the containers.
  */
-import { KIND_CREATE, KIND_EXISTS, KIND_TRANSACTION, MODE_CONTAINER } from './command-layout.js';
-import type { CommandReader } from './command-reader.js';
-import type { TransactionOperation } from './commands.js';
+import { KIND_CREATE, KIND_EXISTS, KIND_TRANSACTION, MODE_CONTAINER } from './command-layout.ts';
+import type { CommandReader } from './command-reader.ts';
+import type { TransactionOperation } from './commands.ts';
 
 /** The step that marks the containers which the steps directly before it have created. */
 export const IMPLICIT_MARKER: TransactionOperation = { kind: 'exists', path: '/' };

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { asCaller, tagOf } from './caller-prefix.js';
-import { encodeCommand } from './command-codec.js';
-import { decodeCommand } from './command-decoder.js';
-import { withoutQuotaMark, withQuotaMark } from './quota-guard-prefix.js';
+import { asCaller, tagOf } from './caller-prefix.ts';
+import { encodeCommand } from './command-codec.ts';
+import { decodeCommand } from './command-decoder.ts';
+import { withoutQuotaMark, withQuotaMark } from './quota-guard-prefix.ts';
 
 const writeId = { clientId: 'c', requestId: 1, answeredThrough: 0 };
 const DELETE = encodeCommand({ kind: 'delete', path: '/a', expectedVersion: -1 }, { writeId });

@@ -7,7 +7,7 @@
  * - A marked setQuota leaves no quota for the cluster's cleanup to remove. It makes a container
  *   persistent, and fails with BAD_ARGUMENTS for an ephemeral or TTL znode.
  */
-import { KIND_AS, KIND_KEEPS_QUOTAS } from './command-layout.js';
+import { KIND_AS, KIND_KEEPS_QUOTAS } from './command-layout.ts';
 
 /**
  * Marks an encoded command that has no prefix yet.

@@ -1,14 +1,14 @@
-import type { ByteWriter } from '../encoding/byte-writer.js';
-import * as k from './command-layout.js';
+import type { ByteWriter } from '../encoding/byte-writer.ts';
+import * as k from './command-layout.ts';
 import {
   CREATE_MODES,
   type Compare,
   type CompareOperator,
   type CreateCommand,
   type TransactionOperation,
-} from './commands.js';
-import * as c from './compare-layout.js';
-import type { Zxid } from '../stat.js';
+} from './commands.ts';
+import * as c from './compare-layout.ts';
+import type { Zxid } from '../stat.ts';
 
 /** @throws RangeError when it is no int32. */
 export function checkedVersion(version: number): number {

@@ -1,5 +1,5 @@
-import type { Zxid } from '../stat.js';
-import { utf8Length, writeUtf8 } from './utf8.js';
+import type { Zxid } from '../stat.ts';
+import { utf8Length, writeUtf8 } from './utf8.ts';
 
 /** Beyond what is asked for: what ends a large part must not make the buffer grow again. */
 const SPARE_BYTES = 64;

@@ -1,6 +1,6 @@
-import type { ByteReader, ByteWriter } from './byte-writer.js';
-import { ZXID_ZERO, type Stat, type Zxid } from '../stat.js';
-import { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';
+import type { ByteReader, ByteWriter } from './byte-writer.ts';
+import { ZXID_ZERO, type Stat, type Zxid } from '../stat.ts';
+import { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.ts';
 
 /** Bytes of a stat: three zxids, two times, three versions, the owner, two lengths. */
 export const STAT_BYTES = 68;

@@ -2,8 +2,8 @@ import { CODE_POINT } from '@zkl/dev-tools/code-point';
 import { sample } from '@zkl/dev-tools/sample';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteWriter } from './byte-writer.js';
-import { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';
+import { ByteWriter } from './byte-writer.ts';
+import { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.ts';
 
 function encode(text: string): Uint8Array {
   const bytes = new Uint8Array(utf8Length(text));

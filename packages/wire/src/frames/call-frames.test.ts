@@ -17,8 +17,8 @@ import {
   FRAME_GOING,
   FRAME_HEAD_BYTES,
   FRAME_PING,
-} from './call-frames.js';
-import { FrameCutter } from './frame-cutter.js';
+} from './call-frames.ts';
+import { FrameCutter } from './frame-cutter.ts';
 
 const id = fc.integer({ min: 1, max: 0xffff_ffff });
 const payloadOf = (frame: Uint8Array): Uint8Array => frame.subarray(FRAME_HEAD_BYTES);

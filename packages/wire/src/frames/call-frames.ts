@@ -1,6 +1,6 @@
-import { ByteWriter } from '../encoding/byte-writer.js';
-import { Cursor } from '../encoding/cursor.js';
-import { countCodePoints, readUtf8 } from '../encoding/utf8.js';
+import { ByteWriter } from '../encoding/byte-writer.ts';
+import { Cursor } from '../encoding/cursor.ts';
+import { countCodePoints, readUtf8 } from '../encoding/utf8.ts';
 
 /**
  * The framing of direct connections, on which zkl's own clients send calls over plain TCP to avoid

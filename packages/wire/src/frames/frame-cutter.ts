@@ -1,4 +1,4 @@
-import { FRAME_HEAD_BYTES } from './call-frames.js';
+import { FRAME_HEAD_BYTES } from './call-frames.ts';
 
 const NOTHING = new Uint8Array(0);
 const LARGE_CHUNK_BYTES = 8_192;

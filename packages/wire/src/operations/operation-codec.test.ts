@@ -1,13 +1,13 @@
 import { sample } from '@zkl/dev-tools/sample';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteWriter } from '../encoding/byte-writer.js';
-import { encodeCommand } from '../commands/command-codec.js';
-import { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
-import * as o from './operation-layout.js';
-import { OperationReader } from './operation-reader.js';
-import type { ChangeType, Query, SingleQuery, StreamOperation, WatchOptions } from './operations.js';
-import { command, path, session, u32, zxid } from '../testing/arbitraries.js';
+import { ByteWriter } from '../encoding/byte-writer.ts';
+import { encodeCommand } from '../commands/command-codec.ts';
+import { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.ts';
+import * as o from './operation-layout.ts';
+import { OperationReader } from './operation-reader.ts';
+import type { ChangeType, Query, SingleQuery, StreamOperation, WatchOptions } from './operations.ts';
+import { command, path, session, u32, zxid } from '../testing/arbitraries.ts';
 
 const single: fc.Arbitrary<SingleQuery> = fc.oneof(
   fc.record({ kind: fc.constantFrom('get' as const, 'exists' as const, 'count' as const, 'quota' as const), path }),

@@ -1,6 +1,6 @@
-import { Cursor } from '../encoding/cursor.js';
-import { countCodePoints, readUtf8 } from '../encoding/utf8.js';
-import * as k from './operation-layout.js';
+import { Cursor } from '../encoding/cursor.ts';
+import { countCodePoints, readUtf8 } from '../encoding/utf8.ts';
+import * as k from './operation-layout.ts';
 
 const QUERY_BYTES_MIN = 2;
 

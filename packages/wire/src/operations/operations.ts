@@ -1,4 +1,4 @@
-import type { Stat, Zxid } from '../stat.js';
+import type { Stat, Zxid } from '../stat.ts';
 
 /** Which writes a read on a session stream must see. */
 export interface ReadGuarantee {

@@ -1,5 +1,5 @@
 /** Adapts the application's logger for clients and servers, so that both take the same ones. */
-import { callGuarded } from './call-guarded.js';
+import { callGuarded } from './call-guarded.ts';
 
 type Level = 'debug' | 'info' | 'warn' | 'error' | 'fatal';
 type Methods = Readonly<Record<string, ((...values: unknown[]) => unknown) | undefined>>;

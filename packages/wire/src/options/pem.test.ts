@@ -1,6 +1,6 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { checkKeyPair, pemBlocks, pemText, readPrivateKey } from './pem.js';
+import { checkKeyPair, pemBlocks, pemText, readPrivateKey } from './pem.ts';
 
 const block = (body: string, label = 'CERTIFICATE'): string =>
   `-----BEGIN ${label}-----\n${body}\n-----END ${label}-----\n`;

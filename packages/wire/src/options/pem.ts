@@ -4,7 +4,7 @@
  * only be given the blocks from `pemBlocks`. Callers pass in what is needed from `node:crypto`,
  * because this package also runs in browsers. No message quotes the content of a block.
  */
-import { readUtf8 } from '../encoding/utf8.js';
+import { readUtf8 } from '../encoding/utf8.ts';
 
 const DER_SEQUENCE = 0x30;
 const LAYOUT = '-----BEGIN must have a line of its own, without quotes, \\n or base64 around the text';

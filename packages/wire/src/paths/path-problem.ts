@@ -1,5 +1,5 @@
-import { PATH_BYTES_MAX, PATH_DEPTH_MAX } from '../limits.js';
-import { utf8Length } from '../encoding/utf8.js';
+import { PATH_BYTES_MAX, PATH_DEPTH_MAX } from '../limits.ts';
+import { utf8Length } from '../encoding/utf8.ts';
 
 /** The characters that ZooKeeper forbids in names. They include lone and paired surrogates. */
 // eslint-disable-next-line no-control-regex -- control characters are what it looks for

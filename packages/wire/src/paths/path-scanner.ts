@@ -1,5 +1,5 @@
-import { PATH_BYTES_MAX, PATH_DEPTH_MAX } from '../limits.js';
-import { sequenceLength } from '../encoding/utf8.js';
+import { PATH_BYTES_MAX, PATH_DEPTH_MAX } from '../limits.ts';
+import { sequenceLength } from '../encoding/utf8.ts';
 
 const SLASH = 0x2f;
 const DOT = 0x2e;

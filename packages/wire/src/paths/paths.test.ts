@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isValidPath } from './paths.js';
+import { isValidPath } from './paths.ts';
 
 /** The rules of paths, with a regular expression. */
 function isModelPath(path: string): boolean {

@@ -1,6 +1,6 @@
-import { PATH_BYTES_MAX } from '../limits.js';
-import { PathScanner } from './path-scanner.js';
-import { utf8Length, writeUtf8 } from '../encoding/utf8.js';
+import { PATH_BYTES_MAX } from '../limits.ts';
+import { PathScanner } from './path-scanner.ts';
+import { utf8Length, writeUtf8 } from '../encoding/utf8.ts';
 
 /**
  * Whether a path is valid or, with `sequential`, valid as the prefix of a sequential znode. Never

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { encodeResult } from './result-codec.js';
-import { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './pack-set-result.js';
-import { result } from '../testing/arbitraries.js';
+import { encodeResult } from './result-codec.ts';
+import { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './pack-set-result.ts';
+import { result } from '../testing/arbitraries.ts';
 
 const uint32 = fc.nat({ max: 0xffff_ffff });
 const words = fc.array(uint32, { minLength: SET_RESULT_WORDS, maxLength: SET_RESULT_WORDS });

@@ -1,6 +1,6 @@
-import { KIND_SET } from './reply-layout.js';
-import type { Zxid } from '../stat.js';
-import { STAT_BYTES } from '../encoding/stat-codec.js';
+import { KIND_SET } from './reply-layout.ts';
+import type { Zxid } from '../stat.ts';
+import { STAT_BYTES } from '../encoding/stat-codec.ts';
 
 /**
  * The number of uint32 words in the result of a set, after its kind byte: the zxid, then the stat

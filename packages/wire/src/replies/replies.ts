@@ -1,8 +1,8 @@
-import type { Quota } from '../commands/commands.js';
-import type { ErrorCode, ErrorOutcome } from '../error-codes.js';
-import type { ChildAnswer } from '../operations/operations.js';
-import type { Result } from './results.js';
-import type { Stat, Zxid } from '../stat.js';
+import type { Quota } from '../commands/commands.ts';
+import type { ErrorCode, ErrorOutcome } from '../error-codes.ts';
+import type { ChildAnswer } from '../operations/operations.ts';
+import type { Result } from './results.ts';
+import type { Stat, Zxid } from '../stat.ts';
 
 /**
  * What the answer is a picture of: the last zxid applied on the server that answered, at the moment

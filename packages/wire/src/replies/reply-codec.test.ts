@@ -1,12 +1,12 @@
 import { sample } from '@zkl/dev-tools/sample';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteWriter } from '../encoding/byte-writer.js';
-import { ERROR_CODE_NAMES } from '../error-codes.js';
-import type { Reply, SingleReply } from './replies.js';
-import { appendEncodedResult, appendReply, decodeReplies, decodeReply } from './reply-codec.js';
-import { encodeResult } from './result-codec.js';
-import { bytes, data, path, result, stat, u32, u53, zxid } from '../testing/arbitraries.js';
+import { ByteWriter } from '../encoding/byte-writer.ts';
+import { ERROR_CODE_NAMES } from '../error-codes.ts';
+import type { Reply, SingleReply } from './replies.ts';
+import { appendEncodedResult, appendReply, decodeReplies, decodeReply } from './reply-codec.ts';
+import { encodeResult } from './result-codec.ts';
+import { bytes, data, path, result, stat, u32, u53, zxid } from '../testing/arbitraries.ts';
 
 const bound = fc.option(u53, { nil: undefined });
 const quota = fc.record({ countSoft: bound, countHard: bound, bytesSoft: bound, bytesHard: bound });

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter } from '../encoding/byte-writer.js';
-import { Cursor } from '../encoding/cursor.js';
-import type { ChildAnswer } from '../operations/operations.js';
+import { ByteReader, ByteWriter } from '../encoding/byte-writer.ts';
+import { Cursor } from '../encoding/cursor.ts';
+import type { ChildAnswer } from '../operations/operations.ts';
 import type {
   ChildrenReply,
   MultiReply,
@@ -9,9 +9,9 @@ import type {
   RegisterReply,
   Reply,
   SingleReply,
-} from './replies.js';
-import { decodeResult, isErrorCode, writeResult } from './result-codec.js';
-import type { Result } from './results.js';
+} from './replies.ts';
+import { decodeResult, isErrorCode, writeResult } from './result-codec.ts';
+import type { Result } from './results.ts';
 import {
   readCount,
   readData,
@@ -23,9 +23,9 @@ import {
   writeStat,
   writeText,
   writeZxid,
-} from '../encoding/stat-codec.js';
-import type { Zxid } from '../stat.js';
-import * as k from './reply-layout.js';
+} from '../encoding/stat-codec.ts';
+import type { Zxid } from '../stat.ts';
+import * as k from './reply-layout.ts';
 
 const QUOTA_FIELDS = ['countSoft', 'countHard', 'bytesSoft', 'bytesHard'] as const;
 

@@ -1,9 +1,9 @@
 import { sample } from '@zkl/dev-tools/sample';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeResult, encodeResult } from './result-codec.js';
-import { ResultEncoder } from './result-encoder.js';
-import { result } from '../testing/arbitraries.js';
+import { decodeResult, encodeResult } from './result-codec.ts';
+import { ResultEncoder } from './result-encoder.ts';
+import { result } from '../testing/arbitraries.ts';
 
 describe('the result codec', () => {
   it('reads back what it wrote', async () => {

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter } from '../encoding/byte-writer.js';
-import { ERROR_CODES, type ErrorCode } from '../error-codes.js';
-import type { ErrorResult, OperationResult, Result, TransactionResult } from './results.js';
+import { ByteReader, ByteWriter } from '../encoding/byte-writer.ts';
+import { ERROR_CODES, type ErrorCode } from '../error-codes.ts';
+import type { ErrorResult, OperationResult, Result, TransactionResult } from './results.ts';
 import {
   readCount,
   readData,
@@ -12,9 +12,9 @@ import {
   writeStat,
   writeText,
   writeZxid,
-} from '../encoding/stat-codec.js';
-import type { Zxid } from '../stat.js';
-import * as k from './reply-layout.js';
+} from '../encoding/stat-codec.ts';
+import type { Zxid } from '../stat.ts';
+import * as k from './reply-layout.ts';
 
 const KINDS: Readonly<Record<Result['kind'] | OperationResult['kind'], number>> = {
   created: k.KIND_CREATED,

@@ -1,6 +1,6 @@
-import { ByteWriter } from '../encoding/byte-writer.js';
-import { writeResult } from './result-codec.js';
-import type { Result } from './results.js';
+import { ByteWriter } from '../encoding/byte-writer.ts';
+import { writeResult } from './result-codec.ts';
+import type { Result } from './results.ts';
 
 const BUFFER_BYTES = 1 << 16;
 /** Up to here a buffer takes one more result without growing, of those that are usual. */

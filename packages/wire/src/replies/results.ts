@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../error-codes.js';
-import type { SessionId, Stat, Zxid } from '../stat.js';
+import type { ErrorCode } from '../error-codes.ts';
+import type { SessionId, Stat, Zxid } from '../stat.ts';
 
 /** Where the write was ordered. A repeated answer carries the zxid of the first time. */
 interface Ordered {

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import type { Acl } from '../acl/acl.js';
+import type { Acl } from '../acl/acl.ts';
 import type {
   Command,
   Compare,
@@ -7,11 +7,11 @@ import type {
   CreateMode,
   TransactionOperation,
   WriteGuard,
-} from '../commands/commands.js';
-import { ERROR_CODE_NAMES } from '../error-codes.js';
-import type { OperationResult, Result } from '../replies/results.js';
-import { LEVEL_PLANS, type RuleCommand } from '../commands/cluster-commands.js';
-import { ZXID_ZERO } from '../stat.js';
+} from '../commands/commands.ts';
+import { ERROR_CODE_NAMES } from '../error-codes.ts';
+import type { OperationResult, Result } from '../replies/results.ts';
+import { LEVEL_PLANS, type RuleCommand } from '../commands/cluster-commands.ts';
+import { ZXID_ZERO } from '../stat.ts';
 
 /** Values of every shape that the layouts carry, for property tests. */
 export const u32 = fc.integer({ min: 0, max: 0xffff_ffff });

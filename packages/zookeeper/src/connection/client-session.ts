@@ -1,18 +1,18 @@
 import { decodeReplies, PERMISSION_READ, type Acl, type Zxid } from '@zkl/wire';
-import type { AttachedSession, Link } from '../host-interface.js';
-import { JuteError, type JuteReader } from '../jute.js';
-import { AuthIds } from '../operations/auth-ids.js';
-import { EMPTY, type ClientContext, type Response } from '../operations/client-context.js';
-import { ERROR, EVENT, OP } from '../protocol.js';
-import type { PendingEvents } from '../watches/encoded-event-buffer.js';
-import type { WatchIndex } from '../watches/watch-index.js';
-import { Fifo } from './fifo.js';
-import type { FrameOutput } from './frame-output.js';
-import { Heartbeats } from './heartbeats.js';
-import { decodeBody, Request } from './request.js';
-import { RequestQueue } from './request-queue.js';
-import type { SharedState } from './shared-state.js';
-import { WriteSequencer } from './write-sequencer.js';
+import type { AttachedSession, Link } from '../host-interface.ts';
+import { JuteError, type JuteReader } from '../jute.ts';
+import { AuthIds } from '../operations/auth-ids.ts';
+import { EMPTY, type ClientContext, type Response } from '../operations/client-context.ts';
+import { ERROR, EVENT, OP } from '../protocol.ts';
+import type { PendingEvents } from '../watches/encoded-event-buffer.ts';
+import type { WatchIndex } from '../watches/watch-index.ts';
+import { Fifo } from './fifo.ts';
+import type { FrameOutput } from './frame-output.ts';
+import { Heartbeats } from './heartbeats.ts';
+import { decodeBody, Request } from './request.ts';
+import { RequestQueue } from './request-queue.ts';
+import type { SharedState } from './shared-state.ts';
+import { WriteSequencer } from './write-sequencer.ts';
 
 const FRAME_HEADER_BYTES = 12;
 /** The most that Node.js reads from a socket at once. */

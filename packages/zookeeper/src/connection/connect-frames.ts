@@ -1,8 +1,8 @@
 // The first frame in each direction.
 import { compareZxids, ZXID_ZERO } from '@zkl/wire';
-import type { AttachedSession, ConnectRequest } from '../host-interface.js';
-import type { JuteReader, JuteWriter } from '../jute.js';
-import type { Runtime } from '../runtime.js';
+import type { AttachedSession, ConnectRequest } from '../host-interface.ts';
+import type { JuteReader, JuteWriter } from '../jute.ts';
+import type { Runtime } from '../runtime.ts';
 
 /** The size limit of a connect request. */
 export const CONNECT_BYTES_MAX = 255;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CONNECTION_LOSS, JuteWriter, MemoryHost, RawClient, requests as r } from '../testing/index.js';
+import { CONNECTION_LOSS, JuteWriter, MemoryHost, RawClient, requests as r } from '../testing/index.ts';
 
 const REFUSED = { event: 'zookeeper_connect_refused', address: '10.0.0.1' };
 const DROPPED = { event: 'zookeeper_connection_dropped' };

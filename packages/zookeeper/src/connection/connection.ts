@@ -1,15 +1,15 @@
-import type { AttachedSession, ClientSocket, Link, LinkEvents, PartialFrame } from '../host-interface.js';
-import { JuteError } from '../jute.js';
-import { ClientSession, type SessionConnection } from './client-session.js';
+import type { AttachedSession, ClientSocket, Link, LinkEvents, PartialFrame } from '../host-interface.ts';
+import { JuteError } from '../jute.ts';
+import { ClientSession, type SessionConnection } from './client-session.ts';
 import {
   CONNECT_BYTES_MAX,
   decodeConnectRequest,
   writeConnectResponse,
   type ReceivedConnectRequest,
-} from './connect-frames.js';
-import { FrameInput } from './frame-input.js';
-import { FrameOutput } from './frame-output.js';
-import type { SharedState } from './shared-state.js';
+} from './connect-frames.ts';
+import { FrameInput } from './frame-input.ts';
+import { FrameOutput } from './frame-output.ts';
+import type { SharedState } from './shared-state.ts';
 
 /**
  * The socket of one ZooKeeper client: the connect request, flow control, limits and closing.

@@ -1,4 +1,4 @@
-import type { Runtime } from '../runtime.js';
+import type { Runtime } from '../runtime.ts';
 
 /**
  * Limits the connections that send ahead of the server's delivery queue in one turn of the event

@@ -1,5 +1,5 @@
-import { JuteReader } from '../jute.js';
-import { OP } from '../protocol.js';
+import { JuteReader } from '../jute.ts';
+import { OP } from '../protocol.ts';
 
 const NO_BYTES = Buffer.alloc(0);
 /** Every request has an xid and an operation code. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { FrontEndLimits } from '../limits.js';
-import { MemoryHost, OP, requests as r, type RawClient } from '../testing/index.js';
+import type { FrontEndLimits } from '../limits.ts';
+import { MemoryHost, OP, requests as r, type RawClient } from '../testing/index.ts';
 
 const PATHS = Array.from({ length: 25 }, (_, index) => `/a/${index}`);
 

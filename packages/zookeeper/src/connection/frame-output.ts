@@ -1,10 +1,10 @@
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
-import type { ClientSocket, Delivery } from '../host-interface.js';
-import { JuteWriter } from '../jute.js';
-import { ERROR } from '../protocol.js';
-import { EventCursor, PendingEvents, type AdmitEvent } from '../watches/encoded-event-buffer.js';
-import { Fifo } from './fifo.js';
-import type { SharedState } from './shared-state.js';
+import type { ClientSocket, Delivery } from '../host-interface.ts';
+import { JuteWriter } from '../jute.ts';
+import { ERROR } from '../protocol.ts';
+import { EventCursor, PendingEvents, type AdmitEvent } from '../watches/encoded-event-buffer.ts';
+import { Fifo } from './fifo.ts';
+import type { SharedState } from './shared-state.ts';
 
 /** Authorizing an event takes about as long as sending this many bytes. */
 const EVENT_COST_BYTES = 128;

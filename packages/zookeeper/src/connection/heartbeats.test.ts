@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CONNECTION_LOSS, MemoryHost, requests as r } from '../testing/index.js';
+import { CONNECTION_LOSS, MemoryHost, requests as r } from '../testing/index.ts';
 
 /** An eighth is 300 ms, and a third is 800 ms. */
 const timeoutMs = 2_400;

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PERMISSION_ALL, ZXID_ZERO, type Command } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { ERROR, MemoryHost, requests as r, type RawRequest } from '../testing/index.js';
+import { ERROR, MemoryHost, requests as r, type RawRequest } from '../testing/index.ts';
 
 const CHILDREN = 3_000;
 const PATHS = Array.from({ length: CHILDREN }, (_, index) => `/a/${1_000 + index}`);

@@ -10,7 +10,7 @@ import {
   requests as r,
   type RawRequest,
   type Received,
-} from '../testing/index.js';
+} from '../testing/index.ts';
 
 const nativeSet: Command = { kind: 'set', path: '/a', data: Buffer.from('native'), expectedVersion: -1 };
 const sendAll = (client: { send(request: RawRequest): Promise<{ error: number }> }, all: RawRequest[]) =>

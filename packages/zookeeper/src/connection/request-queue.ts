@@ -1,15 +1,15 @@
 import { finishRead } from '@zkl/state-machine';
 import { compareZxids, ZXID_ZERO, type Zxid } from '@zkl/wire';
-import { JuteWriter } from '../jute.js';
-import type { ClientContext, Response } from '../operations/client-context.js';
-import { errorNumber } from '../operations/error-numbers.js';
-import { writeResult } from '../operations/writes.js';
-import { ERROR, JAVA_FRAME_BYTES_MAX, OP } from '../protocol.js';
-import type { PendingEvents } from '../watches/encoded-event-buffer.js';
-import { Fifo } from './fifo.js';
-import type { FrameOutput } from './frame-output.js';
-import type { Request } from './request.js';
-import type { SharedState } from './shared-state.js';
+import { JuteWriter } from '../jute.ts';
+import type { ClientContext, Response } from '../operations/client-context.ts';
+import { errorNumber } from '../operations/error-numbers.ts';
+import { writeResult } from '../operations/writes.ts';
+import { ERROR, JAVA_FRAME_BYTES_MAX, OP } from '../protocol.ts';
+import type { PendingEvents } from '../watches/encoded-event-buffer.ts';
+import { Fifo } from './fifo.ts';
+import type { FrameOutput } from './frame-output.ts';
+import type { Request } from './request.ts';
+import type { SharedState } from './shared-state.ts';
 
 /** Callbacks from a queue to its connection. */
 export interface QueueEvents {

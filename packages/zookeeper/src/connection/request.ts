@@ -1,11 +1,11 @@
 import type { ReadSteps } from '@zkl/state-machine';
 import type { Reply, Zxid } from '@zkl/wire';
-import { JuteError, type JuteReader } from '../jute.js';
-import type { ClientContext, Read, Response } from '../operations/client-context.js';
-import { decodeRead } from '../operations/reads.js';
-import { decodeWrite, type Write } from '../operations/writes.js';
-import { ERROR, OP } from '../protocol.js';
-import type { PendingEvents } from '../watches/encoded-event-buffer.js';
+import { JuteError, type JuteReader } from '../jute.ts';
+import type { ClientContext, Read, Response } from '../operations/client-context.ts';
+import { decodeRead } from '../operations/reads.ts';
+import { decodeWrite, type Write } from '../operations/writes.ts';
+import { ERROR, OP } from '../protocol.ts';
+import type { PendingEvents } from '../watches/encoded-event-buffer.ts';
 
 /** A decoded operation or path takes up to 20 times its encoded size. */
 const PART_BYTES = 256;

@@ -1,10 +1,10 @@
 import type { ByteWriter } from '@zkl/wire';
-import type { ClientSocket, Host } from '../host-interface.js';
-import type { FrontEndLimits } from '../limits.js';
-import type { Counters } from '../stats.js';
-import type { ThrottledLog } from '../throttled-log.js';
-import type { WatchTable } from '../watches/watch-table.js';
-import type { OvertakeLimit } from './delivery-queue-bypass-limit.js';
+import type { ClientSocket, Host } from '../host-interface.ts';
+import type { FrontEndLimits } from '../limits.ts';
+import type { Counters } from '../stats.ts';
+import type { ThrottledLog } from '../throttled-log.ts';
+import type { WatchTable } from '../watches/watch-table.ts';
+import type { OvertakeLimit } from './delivery-queue-bypass-limit.ts';
 
 /** What the connections of one front end share. */
 export interface SharedState {

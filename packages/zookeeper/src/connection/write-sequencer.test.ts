@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryHost, requests } from '../testing/index.js';
+import { MemoryHost, requests } from '../testing/index.ts';
 
 /** Sends sets in one packet each, and records how many were submitted after each packet. */
 async function sendOneByOne(count: number) {

@@ -1,10 +1,10 @@
 import { appendOperation, appendWrite, type Reply } from '@zkl/wire';
-import type { AttachedSession } from '../host-interface.js';
-import type { ClientContext } from '../operations/client-context.js';
-import { errorNumber } from '../operations/error-numbers.js';
-import { Fifo } from './fifo.js';
-import type { Request } from './request.js';
-import type { SharedState } from './shared-state.js';
+import type { AttachedSession } from '../host-interface.ts';
+import type { ClientContext } from '../operations/client-context.ts';
+import { errorNumber } from '../operations/error-numbers.ts';
+import { Fifo } from './fifo.ts';
+import type { Request } from './request.ts';
+import type { SharedState } from './shared-state.ts';
 
 /** A batch is submitted once it has this size, so that the link can apply flow control. */
 const BATCH_BYTES = 262_144;

@@ -1,6 +1,6 @@
-import { JuteError, JuteReader } from '../jute.js';
-import { adler32 } from './adler32.js';
-import { FormatError } from './import-error.js';
+import { JuteError, JuteReader } from '../jute.ts';
+import { adler32 } from './adler32.ts';
+import { FormatError } from './import-error.ts';
 
 /** Limits the memory that a corrupt length can claim. ZooKeeper's own default limit is 1 MiB. */
 export const RECORD_BYTES_MAX = 1 << 27;

@@ -1,10 +1,10 @@
 // Damages each byte of small files. The import must never succeed with fewer writes in silence.
 import { ZXID_ZERO } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import type { DataFile } from './data-files.js';
-import { ImportError } from './import-error.js';
-import { encodeLog, encodeSnapshot, memoryFile, numbered, txn, zxid } from '../testing/test-snapshots-and-logs.js';
-import { replay } from '../testing/test-replay.js';
+import type { DataFile } from './data-files.ts';
+import { ImportError } from './import-error.ts';
+import { encodeLog, encodeSnapshot, memoryFile, numbered, txn, zxid } from '../testing/test-snapshots-and-logs.ts';
+import { replay } from '../testing/test-replay.ts';
 
 const SESSION = zxid(7, 7);
 const TRANSACTIONS = numbered(zxid(1, 1), [

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { compareZxids, type Zxid } from '@zkl/wire';
-import { FormatError, ImportError } from './import-error.js';
+import { FormatError, ImportError } from './import-error.ts';
 
 const CHUNK_BYTES = 1 << 20;
 const FILE_NAME = /^(?:(snapshot)\.([\da-f]{1,16})(?:\.gz|\.snappy)?|log\.([\da-f]{1,16}))$/;

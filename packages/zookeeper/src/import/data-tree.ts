@@ -1,7 +1,7 @@
 import { ZnodeStateMachine, type ImportedStat, type TreeBuilder } from '@zkl/state-machine';
 import { compareZxids, isOpenAcl, ZXID_ZERO, type Acl, type ClusterLimits, type Zxid } from '@zkl/wire';
-import type { JuteReader } from '../jute.js';
-import { FormatError } from './import-error.js';
+import type { JuteReader } from '../jute.ts';
+import { FormatError } from './import-error.ts';
 
 const SLASH = 0x2f;
 const SYSTEM_PATH = Buffer.from('/zookeeper');

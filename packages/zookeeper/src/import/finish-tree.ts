@@ -15,10 +15,10 @@ import {
   type Acl,
   type Zxid,
 } from '@zkl/wire';
-import { keyOf, MISSING_ACL, type DataTree } from './data-tree.js';
-import { hex, ImportError, USE_OTHER_FILES } from './import-error.js';
-import { secretHashOf, specialLifetime } from './ephemeral-owner.js';
-import { isBelowSystemZnode } from './tree-digest.js';
+import { keyOf, MISSING_ACL, type DataTree } from './data-tree.ts';
+import { hex, ImportError, USE_OTHER_FILES } from './import-error.ts';
+import { secretHashOf, specialLifetime } from './ephemeral-owner.ts';
+import { isBelowSystemZnode } from './tree-digest.ts';
 
 const EXAMPLES_MAX = 3;
 const EXAMPLE_CHARS_MAX = 200;

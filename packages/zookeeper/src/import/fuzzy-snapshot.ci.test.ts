@@ -4,10 +4,10 @@ import type { ImportedStat } from '@zkl/state-machine';
 import { OPEN_ACL, ZXID_ZERO, type Acl, type Zxid } from '@zkl/wire';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { newStat } from './data-tree.js';
-import { encodeLog, encodeSnapshot, memoryFile, TIME_MS, txn, zxid } from '../testing/test-snapshots-and-logs.js';
-import type { Operation, TestTransaction, TestZnode } from '../testing/test-snapshots-and-logs.js';
-import { dump, replay } from '../testing/test-replay.js';
+import { newStat } from './data-tree.ts';
+import { encodeLog, encodeSnapshot, memoryFile, TIME_MS, txn, zxid } from '../testing/test-snapshots-and-logs.ts';
+import type { Operation, TestTransaction, TestZnode } from '../testing/test-snapshots-and-logs.ts';
+import { dump, replay } from '../testing/test-replay.ts';
 
 type Znode = ImportedStat & { data: Uint8Array | null; aclKey: number; owner: Zxid };
 

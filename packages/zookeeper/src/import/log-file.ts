@@ -3,10 +3,10 @@
 //   header   "ZKLG", int version, long unused
 //   records  long Adler-32 of the transaction, int its length, the transaction, the byte "B"
 //   padding  zeros, which ZooKeeper allocates ahead of its writes
-import { JuteError, JuteReader } from '../jute.js';
-import { adler32 } from './adler32.js';
-import { ChunkedInput, RECORD_BYTES_MAX } from './chunked-input.js';
-import { FormatError } from './import-error.js';
+import { JuteError, JuteReader } from '../jute.ts';
+import { adler32 } from './adler32.ts';
+import { ChunkedInput, RECORD_BYTES_MAX } from './chunked-input.ts';
+import { FormatError } from './import-error.ts';
 
 const PREFIX_BYTES = 12;
 const END_OF_RECORD = 0x42;

@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { sessionPassword } from './ephemeral-owner.js';
-import { readZooKeeperData, type ReadOptions, type ZooKeeperData } from './read-zookeeper-data.js';
+import { sessionPassword } from './ephemeral-owner.ts';
+import { readZooKeeperData, type ReadOptions, type ZooKeeperData } from './read-zookeeper-data.ts';
 import {
   encodeLog,
   encodeSnapshot,
@@ -18,8 +18,8 @@ import {
   writeDataDir,
   zxid,
   type TestTransaction,
-} from '../testing/test-snapshots-and-logs.js';
-import { dump, LIMITS, type DumpedZnode } from '../testing/test-replay.js';
+} from '../testing/test-snapshots-and-logs.ts';
+import { dump, LIMITS, type DumpedZnode } from '../testing/test-replay.ts';
 
 const RECORDED = fileURLToPath(new URL('../../testdata/zookeeper-3.8.0', import.meta.url));
 const SNAPSHOT = encodeSnapshot({

@@ -6,9 +6,9 @@
 import { connect } from 'node:net';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ClusterLimits } from '@zkl/wire';
-import { findDataFiles, type OnFileProgress } from './data-files.js';
-import { ImportError } from './import-error.js';
-import { replayFiles, type Replayed } from './replay.js';
+import { findDataFiles, type OnFileProgress } from './data-files.ts';
+import { ImportError } from './import-error.ts';
+import { replayFiles, type Replayed } from './replay.ts';
 
 /** Leaves room for the epochs of the new cluster within a signed 64-bit zxid. */
 const EPOCH_MAX = 2_000_000_000;

@@ -1,12 +1,12 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_ZOOKEEPER, OPEN_ACL, ZXID_ZERO, type Acl, type Zxid } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { OP } from '../protocol.js';
-import type { DataFile } from './data-files.js';
-import { DataTree } from './data-tree.js';
-import { CONTAINER_OWNER } from './ephemeral-owner.js';
-import { replayFiles } from './replay.js';
-import { decodeSnapshot } from './snapshot-file.js';
+import { OP } from '../protocol.ts';
+import type { DataFile } from './data-files.ts';
+import { DataTree } from './data-tree.ts';
+import { CONTAINER_OWNER } from './ephemeral-owner.ts';
+import { replayFiles } from './replay.ts';
+import { decodeSnapshot } from './snapshot-file.ts';
 import {
   encodeLog,
   encodeSnapshot,
@@ -15,10 +15,10 @@ import {
   TIME_MS,
   txn,
   zxid,
-} from '../testing/test-snapshots-and-logs.js';
-import type { TestSnapshot, TestTransaction, TestZnode } from '../testing/test-snapshots-and-logs.js';
-import { dump, LIMITS, replay } from '../testing/test-replay.js';
-import { treeDigest } from './tree-digest.js';
+} from '../testing/test-snapshots-and-logs.ts';
+import type { TestSnapshot, TestTransaction, TestZnode } from '../testing/test-snapshots-and-logs.ts';
+import { dump, LIMITS, replay } from '../testing/test-replay.ts';
+import { treeDigest } from './tree-digest.ts';
 
 const SESSION = zxid(0x0100_1234, 0x5678_0001);
 const PRIVATE: Acl = [{ permissions: 31, scheme: 'digest', id: 'app:aGFzaA==' }];

@@ -3,15 +3,15 @@
 // rejects every sign that some are missing.
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { compareZxids, ZXID_ZERO, type ClusterLimits, type Zxid } from '@zkl/wire';
-import { OP } from '../protocol.js';
-import type { DataFile, DataFiles } from './data-files.js';
-import { DataTree, keyOf } from './data-tree.js';
-import { finishTree } from './finish-tree.js';
-import { FormatError, hex, ImportError, USE_OTHER_FILES } from './import-error.js';
-import { decodeLog, type LogEnd } from './log-file.js';
-import { decodeSnapshot } from './snapshot-file.js';
-import { applyTransaction, readTransactionHeader } from './transactions.js';
-import { treeDigest } from './tree-digest.js';
+import { OP } from '../protocol.ts';
+import type { DataFile, DataFiles } from './data-files.ts';
+import { DataTree, keyOf } from './data-tree.ts';
+import { finishTree } from './finish-tree.ts';
+import { FormatError, hex, ImportError, USE_OTHER_FILES } from './import-error.ts';
+import { decodeLog, type LogEnd } from './log-file.ts';
+import { decodeSnapshot } from './snapshot-file.ts';
+import { applyTransaction, readTransactionHeader } from './transactions.ts';
+import { treeDigest } from './tree-digest.ts';
 
 /** Makes ZooKeeper write a transaction into a new log file. */
 const RESTART = 'start ZooKeeper, connect a client once, and stop it again';

@@ -10,10 +10,10 @@
 //
 // A seal is the Adler-32 of all bytes before it, as a long, and the string "/".
 import { compareZxids, ZXID_ZERO, type Acl, type Zxid } from '@zkl/wire';
-import type { JuteReader } from '../jute.js';
-import { ChunkedInput } from './chunked-input.js';
-import { keyOf, MISSING_ACL, readTime, type DataTree, type ZnodeRecord } from './data-tree.js';
-import { FormatError } from './import-error.js';
+import type { JuteReader } from '../jute.ts';
+import { ChunkedInput } from './chunked-input.ts';
+import { keyOf, MISSING_ACL, readTime, type DataTree, type ZnodeRecord } from './data-tree.ts';
+import { FormatError } from './import-error.ts';
 
 const SLASH = 0x2f;
 const OPEN_ACL_KEY = -1;

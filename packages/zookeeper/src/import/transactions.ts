@@ -1,10 +1,10 @@
 // The transactions of ZooKeeper's log, as `zookeeper.jute` and `DataTree.processTxn` define them.
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
-import { JuteReader } from '../jute.js';
-import { OP } from '../protocol.js';
-import { keyOf, newStat, readTime, type DataTree } from './data-tree.js';
-import { FormatError } from './import-error.js';
-import { CONTAINER_OWNER, ownerOfTtl } from './ephemeral-owner.js';
+import { JuteReader } from '../jute.ts';
+import { OP } from '../protocol.ts';
+import { keyOf, newStat, readTime, type DataTree } from './data-tree.ts';
+import { FormatError } from './import-error.ts';
+import { CONTAINER_OWNER, ownerOfTtl } from './ephemeral-owner.ts';
 
 /** The version of the digest that ZooKeeper 3.6 to 3.9 append to each transaction. */
 export const DIGEST_VERSION = 2;

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
-import { JuteWriter } from '../jute.js';
-import type { DataTree } from './data-tree.js';
+import { JuteWriter } from '../jute.ts';
+import type { DataTree } from './data-tree.ts';
 
 const TWO_TO_32 = 2 ** 32;
 const SYSTEM_PREFIX = Buffer.from('/zookeeper/');

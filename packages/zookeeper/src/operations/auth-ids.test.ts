@@ -1,6 +1,6 @@
 import { PERMISSION_ADMIN, PERMISSION_ALL, PERMISSION_READ, QUERY_EXISTS, type Acl } from '@zkl/wire';
 import { describe, expect, it, vi } from 'vitest';
-import { CONNECTION_LOSS, ERROR, MemoryHost, OP, requests as r } from '../testing/index.js';
+import { CONNECTION_LOSS, ERROR, MemoryHost, OP, requests as r } from '../testing/index.ts';
 
 /** ZooKeeper's documentation gives this digest for `super:test`. */
 const DIGEST = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU=';

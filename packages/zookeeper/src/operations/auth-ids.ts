@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { aclPermissions, normalizeAcl, OPEN_ACL, SUPER_AUTH_ID, type Acl, type AuthId } from '@zkl/wire';
-import type { Link } from '../host-interface.js';
-import type { JuteReader } from '../jute.js';
+import type { Link } from '../host-interface.ts';
+import type { JuteReader } from '../jute.ts';
 
 /** Every write carries the connection's auth IDs, so their size is limited. */
 const USER_BYTES_MAX = 256;

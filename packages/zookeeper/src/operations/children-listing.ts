@@ -1,6 +1,6 @@
 import { QUERY_CHILDREN } from '@zkl/wire';
-import type { Link } from '../host-interface.js';
-import { JuteWriter } from '../jute.js';
+import type { Link } from '../host-interface.ts';
+import { JuteWriter } from '../jute.ts';
 
 /** Small, because a page is read again whenever one of its names is created or deleted. */
 const PAGE_NAMES = 256;

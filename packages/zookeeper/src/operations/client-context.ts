@@ -1,8 +1,8 @@
 import type { ReadSteps } from '@zkl/state-machine';
-import type { Link } from '../host-interface.js';
-import type { JuteWriter } from '../jute.js';
-import type { Watcher, WatchIndex } from '../watches/watch-index.js';
-import type { AuthIds } from './auth-ids.js';
+import type { Link } from '../host-interface.ts';
+import type { JuteWriter } from '../jute.ts';
+import type { Watcher, WatchIndex } from '../watches/watch-index.ts';
+import type { AuthIds } from './auth-ids.ts';
 
 /** What operations need to know about the client that sent them. */
 export interface ClientContext extends Watcher {

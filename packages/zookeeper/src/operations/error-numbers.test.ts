@@ -1,7 +1,7 @@
 import { ERROR_CODE_NAMES, ERROR_CODES } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { CONNECTION_LOSS, ERROR, MemoryHost, requests as r } from '../testing/index.js';
-import { errorNumber } from './error-numbers.js';
+import { CONNECTION_LOSS, ERROR, MemoryHost, requests as r } from '../testing/index.ts';
+import { errorNumber } from './error-numbers.ts';
 
 const SUBSTITUTES: Readonly<Record<string, number>> = {
   VALUE_TOO_LARGE: ERROR.badArguments,

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '@zkl/wire';
-import { ERROR } from '../protocol.js';
+import { ERROR } from '../protocol.ts';
 
 /**
  * The numbers in `ERROR_CODES` cannot be sent: 0 there means that ZooKeeper has no such error, but

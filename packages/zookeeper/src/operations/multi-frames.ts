@@ -1,6 +1,6 @@
 // In a multi or multiRead, each operation and each result has a header. A last header ends them.
-import type { JuteReader, JuteWriter } from '../jute.js';
-import { OP } from '../protocol.js';
+import type { JuteReader, JuteWriter } from '../jute.ts';
+import { OP } from '../protocol.ts';
 
 /** Reads a header. Returns its operation code, or undefined for the last header. */
 export function readMultiHeader(body: JuteReader): number | undefined {

@@ -1,7 +1,7 @@
 import { ZXID_ZERO } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import type { FrontEndLimits } from '../limits.js';
-import { CREATE_FLAGS, ERROR, JuteWriter, MemoryHost, OP, requests as r, type RawRequest } from '../testing/index.js';
+import type { FrontEndLimits } from '../limits.ts';
+import { CREATE_FLAGS, ERROR, JuteWriter, MemoryHost, OP, requests as r, type RawRequest } from '../testing/index.ts';
 
 async function start(limits: Partial<FrontEndLimits> = {}) {
   const host = new MemoryHost(limits);

@@ -1,11 +1,11 @@
 import type { ChangeTail, ChangeView, ReadSteps } from '@zkl/state-machine';
 import { PERMISSION_READ } from '@zkl/wire';
-import { JuteWriter } from '../jute.js';
-import { ERROR, OP } from '../protocol.js';
-import { isSystemPath } from '../system-znodes.js';
-import { parentOf } from '../watches/watch-table.js';
-import { STEP_ITEMS, type ClientContext, type Response } from './client-context.js';
-import { Listing } from './children-listing.js';
+import { JuteWriter } from '../jute.ts';
+import { ERROR, OP } from '../protocol.ts';
+import { isSystemPath } from '../system-znodes.ts';
+import { parentOf } from '../watches/watch-table.ts';
+import { STEP_ITEMS, type ClientContext, type Response } from './client-context.ts';
+import { Listing } from './children-listing.ts';
 
 /** What precedes each response of a multiRead, and the length of a list of names. */
 const MULTI_HEADER_BYTES = 9 + 4;

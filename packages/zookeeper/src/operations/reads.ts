@@ -11,16 +11,16 @@ import {
   type SingleReply,
   type Stat,
 } from '@zkl/wire';
-import { JuteError, type JuteReader, type JuteWriter } from '../jute.js';
-import { ERROR, OP } from '../protocol.js';
-import { WATCH } from '../watches/watch-index.js';
-import { digestUser } from './auth-ids.js';
-import type { ClientContext, Read, Response } from './client-context.js';
-import { errorNumber } from './error-numbers.js';
-import { readMultiHeader, writeMultiEnd, writeMultiError, writeMultiHeader } from './multi-frames.js';
-import { isLarge, Preload, type ReadPart } from './preload-large-read.js';
-import { isSystemPath, SYSTEM_ACL, SYSTEM_NAME, SYSTEM_ZNODES, systemZnode, visibleStat } from '../system-znodes.js';
-import { decodeWatchRequest } from './watch-requests.js';
+import { JuteError, type JuteReader, type JuteWriter } from '../jute.ts';
+import { ERROR, OP } from '../protocol.ts';
+import { WATCH } from '../watches/watch-index.ts';
+import { digestUser } from './auth-ids.ts';
+import type { ClientContext, Read, Response } from './client-context.ts';
+import { errorNumber } from './error-numbers.ts';
+import { readMultiHeader, writeMultiEnd, writeMultiError, writeMultiHeader } from './multi-frames.ts';
+import { isLarge, Preload, type ReadPart } from './preload-large-read.ts';
+import { isSystemPath, SYSTEM_ACL, SYSTEM_NAME, SYSTEM_ZNODES, systemZnode, visibleStat } from '../system-znodes.ts';
+import { decodeWatchRequest } from './watch-requests.ts';
 
 const NO_DATA = new Uint8Array(0);
 

@@ -2,12 +2,12 @@
 // because each event is authorized when it is sent.
 import type { ReadSteps } from '@zkl/state-machine';
 import { compareZxids, OPEN_ACL, QUERY_EXISTS, type Zxid } from '@zkl/wire';
-import { JuteError, JuteReader } from '../jute.js';
-import { ERROR, EVENT, OP } from '../protocol.js';
-import { singleEvent } from '../watches/encoded-event-buffer.js';
-import { WATCH } from '../watches/watch-index.js';
-import { EMPTY, STEP_ITEMS, type ClientContext, type Read, type Response } from './client-context.js';
-import { isSystemPath, systemZnode } from '../system-znodes.js';
+import { JuteError, JuteReader } from '../jute.ts';
+import { ERROR, EVENT, OP } from '../protocol.ts';
+import { singleEvent } from '../watches/encoded-event-buffer.ts';
+import { WATCH } from '../watches/watch-index.ts';
+import { EMPTY, STEP_ITEMS, type ClientContext, type Read, type Response } from './client-context.ts';
+import { isSystemPath, systemZnode } from '../system-znodes.ts';
 
 /** The kinds of watches by the mode of `addWatch`, and by the type of the other two requests. */
 const MODES = [WATCH.persistent, WATCH.recursive];

@@ -16,12 +16,12 @@ import {
   type Reply,
   type SetCommand,
 } from '@zkl/wire';
-import { JuteError, type JuteReader, type JuteWriter } from '../jute.js';
-import { ERROR, OP } from '../protocol.js';
-import type { ClientContext, Response } from './client-context.js';
-import { errorNumber } from './error-numbers.js';
-import { readMultiHeader, writeMultiEnd, writeMultiError, writeMultiHeader } from './multi-frames.js';
-import { isSystemPath, systemZnode, visibleStat } from '../system-znodes.js';
+import { JuteError, type JuteReader, type JuteWriter } from '../jute.ts';
+import { ERROR, OP } from '../protocol.ts';
+import type { ClientContext, Response } from './client-context.ts';
+import { errorNumber } from './error-numbers.ts';
+import { readMultiHeader, writeMultiEnd, writeMultiError, writeMultiHeader } from './multi-frames.ts';
+import { isSystemPath, systemZnode, visibleStat } from '../system-znodes.ts';
 
 type Step = CreateCommand | SetCommand | DeleteCommand | CheckOperation;
 

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { RawClient, type ConnectOptions, type ConnectResponse } from './raw-client.js';
+import { RawClient, type ConnectOptions, type ConnectResponse } from './raw-client.ts';
 
 /** A raw client on a socket. */
 export interface TcpClient {

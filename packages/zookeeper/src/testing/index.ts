@@ -1,6 +1,6 @@
-export { JuteError, JuteReader, JuteWriter } from '../jute.js';
-export { ERROR, EVENT, OP, XID } from '../protocol.js';
-export { connectRawClient, type TcpClient } from './connect-raw-client.js';
+export { JuteError, JuteReader, JuteWriter } from '../jute.ts';
+export { ERROR, EVENT, OP, XID } from '../protocol.ts';
+export { connectRawClient, type TcpClient } from './connect-raw-client.ts';
 export {
   CONNECTION_LOSS,
   RawClient,
@@ -9,7 +9,7 @@ export {
   type RawResponse,
   type Received,
   type WatchEvent,
-} from './raw-client.js';
+} from './raw-client.ts';
 export {
   CREATE_FLAGS,
   requests,
@@ -18,7 +18,7 @@ export {
   type MultiResult,
   type RawRequest,
   type WatchLists,
-} from './requests.js';
-export { MemoryHost, type MemoryConnection } from './memory-host.js';
-export { MemoryLink } from './memory-link.js';
-export { MemorySocket } from './memory-socket.js';
+} from './requests.ts';
+export { MemoryHost, type MemoryConnection } from './memory-host.ts';
+export { MemoryLink } from './memory-link.ts';
+export { MemorySocket } from './memory-socket.ts';

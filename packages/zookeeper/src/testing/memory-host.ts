@@ -1,12 +1,12 @@
 import { ChangeHistory, OrderingBarriers, ZnodeStateMachine } from '@zkl/state-machine';
 import { ByteWriter, encodeCommand, LEVEL_OF_ZOOKEEPER, type Command, type Result, type Zxid } from '@zkl/wire';
-import { FrontEnd } from '../front-end.js';
-import type { Delivery, Host, HostLogger, HostStatus, LinkEvents, PartialFrame } from '../host-interface.js';
-import type { FrontEndLimits } from '../limits.js';
-import { GLOBAL_RUNTIME, type Runtime } from '../runtime.js';
-import { MemoryLink } from './memory-link.js';
-import { MemorySocket } from './memory-socket.js';
-import type { ConnectOptions, ConnectResponse, RawClient } from './raw-client.js';
+import { FrontEnd } from '../front-end.ts';
+import type { Delivery, Host, HostLogger, HostStatus, LinkEvents, PartialFrame } from '../host-interface.ts';
+import type { FrontEndLimits } from '../limits.ts';
+import { GLOBAL_RUNTIME, type Runtime } from '../runtime.ts';
+import { MemoryLink } from './memory-link.ts';
+import { MemorySocket } from './memory-socket.ts';
+import type { ConnectOptions, ConnectResponse, RawClient } from './raw-client.ts';
 
 /** Both ends of a connection to a `MemoryHost`. */
 export interface MemoryConnection {

@@ -19,8 +19,8 @@ import {
   type SingleReply,
 } from '@zkl/wire';
 import type { ChangeTail, OrderingBarriers, ReadSteps, ZnodeStateMachine } from '@zkl/state-machine';
-import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '../host-interface.js';
-import type { Runtime } from '../runtime.js';
+import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '../host-interface.ts';
+import type { Runtime } from '../runtime.ts';
 
 /** What a link needs from its `MemoryHost`. */
 export interface LinkHost {

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
-import type { ClientSocket } from '../host-interface.js';
-import { RawClient } from './raw-client.js';
+import type { ClientSocket } from '../host-interface.ts';
+import { RawClient } from './raw-client.ts';
 
 /** The server's end of a connection in memory, with a `RawClient` at the other end. */
 export class MemorySocket extends EventEmitter implements ClientSocket {

@@ -1,8 +1,8 @@
 import { compareZxids, ZXID_ZERO, type SessionId, type Zxid } from '@zkl/wire';
-import { FrameInput } from '../connection/frame-input.js';
-import { JuteError, JuteWriter, type JuteReader } from '../jute.js';
-import { XID } from '../protocol.js';
-import type { RawRequest } from './requests.js';
+import { FrameInput } from '../connection/frame-input.ts';
+import { JuteError, JuteWriter, type JuteReader } from '../jute.ts';
+import { XID } from '../protocol.ts';
+import type { RawRequest } from './requests.ts';
 
 /** The error of requests that had no response when the connection closed. No server sends it. */
 export const CONNECTION_LOSS = -4;

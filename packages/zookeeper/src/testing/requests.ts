@@ -1,7 +1,7 @@
 // The requests of ZooKeeper's protocol as a client encodes them, with decoders for the responses.
 import { OPEN_ACL, type Acl, type AuthId, type Stat, type Zxid } from '@zkl/wire';
-import { JuteError, type JuteReader, type JuteWriter } from '../jute.js';
-import { OP, XID } from '../protocol.js';
+import { JuteError, type JuteReader, type JuteWriter } from '../jute.ts';
+import { OP, XID } from '../protocol.ts';
 
 /** A request whose successful response decodes to `T`. */
 export interface RawRequest<T = unknown> {

@@ -1,7 +1,7 @@
 import { DEFAULT_LIMITS, type ZnodeStateMachine } from '@zkl/state-machine';
 import type { Acl, ClusterLimits, Stat } from '@zkl/wire';
-import type { DataFile } from '../import/data-files.js';
-import { replayFiles, type Replayed } from '../import/replay.js';
+import type { DataFile } from '../import/data-files.ts';
+import { replayFiles, type Replayed } from '../import/replay.ts';
 
 export const LIMITS: ClusterLimits = {
   valueBytesMax: DEFAULT_LIMITS.valueBytesMax,

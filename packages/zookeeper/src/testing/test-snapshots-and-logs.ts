@@ -3,12 +3,12 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ImportedStat } from '@zkl/state-machine';
 import { OPEN_ACL, ZXID_ZERO, type Acl, type Zxid } from '@zkl/wire';
-import { JuteWriter } from '../jute.js';
-import { OP } from '../protocol.js';
-import { adler32 } from '../import/adler32.js';
-import type { DataFile } from '../import/data-files.js';
-import { hex } from '../import/import-error.js';
-import { DIGEST_VERSION } from '../import/transactions.js';
+import { JuteWriter } from '../jute.ts';
+import { OP } from '../protocol.ts';
+import { adler32 } from '../import/adler32.ts';
+import type { DataFile } from '../import/data-files.ts';
+import { hex } from '../import/import-error.ts';
+import { DIGEST_VERSION } from '../import/transactions.ts';
 
 export const TIME_MS = Date.UTC(2024, 0, 1);
 

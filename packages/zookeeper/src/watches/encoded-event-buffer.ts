@@ -1,6 +1,6 @@
 import type { Acl } from '@zkl/wire';
-import { JuteWriter } from '../jute.js';
-import { ERROR, STATE_CONNECTED, XID } from '../protocol.js';
+import { JuteWriter } from '../jute.ts';
+import { ERROR, STATE_CONNECTED, XID } from '../protocol.ts';
 
 /**
  * Decides whether a client gets an event.

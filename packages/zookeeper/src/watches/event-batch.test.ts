@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { FrontEndLimits } from '../limits.js';
-import { MemoryHost, requests as r, WATCHER_TYPE, type RawClient, type RawRequest } from '../testing/index.js';
+import type { FrontEndLimits } from '../limits.ts';
+import { MemoryHost, requests as r, WATCHER_TYPE, type RawClient, type RawRequest } from '../testing/index.ts';
 
 const PATHS = Array.from({ length: 10 }, (_, index) => `/a/${index}`);
 

@@ -1,5 +1,5 @@
-import { EventLog, PendingEvents } from './encoded-event-buffer.js';
-import { WATCH, type Watcher, type WatchIndex } from './watch-index.js';
+import { EventLog, PendingEvents } from './encoded-event-buffer.ts';
+import { WATCH, type Watcher, type WatchIndex } from './watch-index.ts';
 
 const KINDS = ['child', 'data', 'persistent', 'recursive'] as const;
 const ONE_SHOT = WATCH.child | WATCH.data;

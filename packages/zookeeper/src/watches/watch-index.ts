@@ -1,8 +1,8 @@
 import { PATH_BYTES_MAX } from '@zkl/wire';
-import type { Link } from '../host-interface.js';
-import type { FrontEndLimits } from '../limits.js';
-import type { Runtime } from '../runtime.js';
-import type { PendingEvents } from './encoded-event-buffer.js';
+import type { Link } from '../host-interface.ts';
+import type { FrontEndLimits } from '../limits.ts';
+import type { Runtime } from '../runtime.ts';
+import type { PendingEvents } from './encoded-event-buffer.ts';
 
 /** The kinds of watches, one bit each. Child and data watches fire once. */
 export const WATCH = { child: 1, data: 2, persistent: 4, recursive: 8, any: 15 } as const;

@@ -1,7 +1,7 @@
 import { OPEN_ACL, type Acl } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import type { FrontEndLimits } from '../limits.js';
-import { ERROR, EVENT, MemoryHost, requests as r, WATCHER_TYPE, type RawClient } from '../testing/index.js';
+import type { FrontEndLimits } from '../limits.ts';
+import { ERROR, EVENT, MemoryHost, requests as r, WATCHER_TYPE, type RawClient } from '../testing/index.ts';
 
 const NAMES = new Map<number, string>(Object.entries(EVENT).map(([name, type]) => [type, name]));
 const PRIVATE: Acl = [{ scheme: 'ip', id: '10.7.7.7', permissions: 31 }];

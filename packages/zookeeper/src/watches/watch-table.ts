@@ -1,10 +1,10 @@
 import { ChangeView } from '@zkl/state-machine';
-import type { Host } from '../host-interface.js';
-import type { FrontEndLimits } from '../limits.js';
-import { EVENT } from '../protocol.js';
-import { isSystemPath } from '../system-znodes.js';
-import { EventBatch } from './event-batch.js';
-import { WATCH, WatchIndex, type Watcher } from './watch-index.js';
+import type { Host } from '../host-interface.ts';
+import type { FrontEndLimits } from '../limits.ts';
+import { EVENT } from '../protocol.ts';
+import { isSystemPath } from '../system-znodes.ts';
+import { EventBatch } from './event-batch.ts';
+import { WATCH, WatchIndex, type Watcher } from './watch-index.ts';
 
 type WatchHost = Pick<Host, 'changes' | 'delivery' | 'runtime'>;
 

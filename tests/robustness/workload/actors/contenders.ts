@@ -2,10 +2,10 @@ import type { Session } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import { nowUs } from '../../history/history-recorder.js';
-import { pause, tolerating, type Actor, type ActorContext } from '../actor.js';
-import { zxidNumber, type Caller } from '../caller.js';
-import { openSession } from './sessions.js';
+import { nowUs } from '../../history/history-recorder.ts';
+import { pause, tolerating, type Actor, type ActorContext } from '../actor.ts';
+import { zxidNumber, type Caller } from '../caller.ts';
+import { openSession } from './sessions.ts';
 
 /**
  * The timeout for acquiring a lock, after which the actor checks whether the workload has ended.

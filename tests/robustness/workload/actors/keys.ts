@@ -1,7 +1,7 @@
 import type { Consistency } from '@zkl/simulator/history';
-import { repeat, type Actor, type ActorContext } from '../actor.js';
-import { isDone, type Caller, type ReadOptions } from '../caller.js';
-import { KEYS } from '../contended-keys.js';
+import { repeat, type Actor, type ActorContext } from '../actor.ts';
+import { isDone, type Caller, type ReadOptions } from '../caller.ts';
+import { KEYS } from '../contended-keys.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, Session } from '@zkl/client-sdk';
-import { pause, tolerating, type Actor, type ActorContext } from '../actor.js';
-import { Caller, zxidNumber } from '../caller.js';
-import { nowUs } from '../../history/history-recorder.js';
+import { pause, tolerating, type Actor, type ActorContext } from '../actor.ts';
+import { Caller, zxidNumber } from '../caller.ts';
+import { nowUs } from '../../history/history-recorder.ts';
 
 /**
  * The session timeouts to choose from, so that some sessions expire during a fault and others

@@ -1,7 +1,7 @@
 import type { Step } from '@zkl/simulator/history';
-import { repeat, type Actor } from '../actor.js';
-import { isDone, type Caller } from '../caller.js';
-import { readOptions } from './keys.js';
+import { repeat, type Actor } from '../actor.ts';
+import { isDone, type Caller } from '../caller.ts';
+import { readOptions } from './keys.ts';
 
 const ACCOUNTS = 4;
 

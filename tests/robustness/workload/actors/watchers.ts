@@ -1,8 +1,8 @@
 import type { Calls, Client, Watch, WatchEvent, WatchStep } from '@zkl/client-sdk';
 import type { HistoryRecord, WatchedChange } from '@zkl/simulator/history';
-import { nowUs } from '../../history/history-recorder.js';
-import { tolerating, type ActorContext } from '../actor.js';
-import { zxidNumber, seenOf, textOf } from '../caller.js';
+import { nowUs } from '../../history/history-recorder.ts';
+import { tolerating, type ActorContext } from '../actor.ts';
+import { zxidNumber, seenOf, textOf } from '../caller.ts';
 
 /**
  * The longest time before a watcher disconnects and resumes from its last zxid, in milliseconds.

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { schedule } from '@zkl/client-sdk';
 import type { Scenario } from '@zkl/testing/simulation';
-import { injectAndRecover, startService } from '../service.js';
+import { injectAndRecover, startService } from '../service.ts';
 
 export function scenario(isFixed: boolean): Scenario {
   return async (sim) => {

@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import type { Scenario } from '@zkl/testing/simulation';
-import { expectFault } from '../../support.js';
-import { startService, whileLeading } from '../service.js';
+import { expectFault } from '../../support.ts';
+import { startService, whileLeading } from '../service.ts';
 
 export function scenario(isFixed: boolean): Scenario {
   return async (sim) => {

@@ -3,7 +3,7 @@
 // Kind of bug: https://github.com/gardener/external-dns-management/issues/49
 import assert from 'node:assert/strict';
 import type { Scenario } from '@zkl/testing/simulation';
-import { startService, whileLeading } from '../service.js';
+import { startService, whileLeading } from '../service.ts';
 
 export function scenario(isFixed: boolean): Scenario {
   return async (sim) => {

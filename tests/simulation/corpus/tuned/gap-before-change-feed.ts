@@ -3,8 +3,8 @@
 // Kind of bug: https://github.com/apache/apisix/pull/13917
 import assert from 'node:assert/strict';
 import type { Scenario } from '@zkl/testing/simulation';
-import { repeat } from '../../support.js';
-import { injectAndRecover, retry, startService } from '../service.js';
+import { repeat } from '../../support.ts';
+import { injectAndRecover, retry, startService } from '../service.ts';
 
 export function scenario(isFixed: boolean): Scenario {
   return async (sim) => {

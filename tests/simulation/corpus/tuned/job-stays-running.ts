@@ -3,7 +3,7 @@
 // Kind of bug: https://github.com/tobymao/saq/issues/127
 import assert from 'node:assert/strict';
 import type { Scenario } from '@zkl/testing/simulation';
-import { injectAndRecover, retry, startService, whileLeading } from '../service.js';
+import { injectAndRecover, retry, startService, whileLeading } from '../service.ts';
 
 export function scenario(isFixed: boolean): Scenario {
   return async (sim) => {

@@ -5,8 +5,8 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Scenario } from '@zkl/testing/simulation';
-import { expectFault, repeat } from '../../support.js';
-import { injectAndRecover, startService } from '../service.js';
+import { expectFault, repeat } from '../../support.ts';
+import { injectAndRecover, startService } from '../service.ts';
 
 const TABLES = ['users', 'carts', 'orders', 'invoices', 'refunds', 'coupons', 'reviews'];
 

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import type { Scenario, SimulateOptions } from '@zkl/testing/simulation';
-import { retry, startService, whileLeading } from '../service.js';
+import { retry, startService, whileLeading } from '../service.ts';
 
 export const options: SimulateOptions = { servers: 3 };
 

@@ -3,8 +3,8 @@
 // Kind of bug: https://github.com/rq/rq-scheduler/pull/222
 import assert from 'node:assert/strict';
 import type { Scenario } from '@zkl/testing/simulation';
-import { expectFault } from '../../support.js';
-import { injectAndRecover, retry, startService, whileLeading } from '../service.js';
+import { expectFault } from '../../support.ts';
+import { injectAndRecover, retry, startService, whileLeading } from '../service.ts';
 
 export function scenario(isFixed: boolean): Scenario {
   return async (sim) => {

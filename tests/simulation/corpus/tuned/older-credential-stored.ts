@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { withLock } from '@zkl/client-sdk';
 import type { Scenario } from '@zkl/testing/simulation';
-import { repeat } from '../../support.js';
-import { injectAndRecover, startService } from '../service.js';
+import { repeat } from '../../support.ts';
+import { injectAndRecover, startService } from '../service.ts';
 
 export function scenario(isFixed: boolean): Scenario {
   return async (sim) => {

@@ -5,8 +5,8 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scenario } from '@zkl/testing/simulation';
-import { repeat } from '../../support.js';
-import { startService } from '../service.js';
+import { repeat } from '../../support.ts';
+import { startService } from '../service.ts';
 
 export function scenario(isFixed: boolean): Scenario {
   return async (sim) => {

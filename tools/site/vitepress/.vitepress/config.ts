@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { defineConfig, type HeadConfig } from 'vitepress';
-import { ICON } from '../../../lab/icon.js';
-import { readSidebar, type SidebarItem } from '../../sidebar.js';
-import { markdown } from '../markdown.js';
+import { ICON } from '../../../lab/icon.ts';
+import { readSidebar, type SidebarItem } from '../../sidebar.ts';
+import { markdown } from '../markdown.ts';
 
 const siteUrl = process.env['SITE_URL'];
 const apiPages = JSON.parse(readFileSync('dist/api-sidebar.json', 'utf8')) as SidebarItem[];

@@ -3,15 +3,15 @@ import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { SavedBackup } from '@zkl/client-sdk/backup';
 import type { FollowEvent, VerifiedRange } from '@zkl/server/backup';
-import { showLines } from '../../output/format-value.js';
-import { CommandError, EXIT_FAILED, UsageError } from '../../output/explain-error.js';
-import type { Output } from '../../output/output.js';
-import { excludeFromGit, hideFromGit, hideMatchesFromGit } from '../../secrets/hide-from-git.js';
-import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
+import { showLines } from '../../output/format-value.ts';
+import { CommandError, EXIT_FAILED, UsageError } from '../../output/explain-error.ts';
+import type { Output } from '../../output/output.ts';
+import { excludeFromGit, hideFromGit, hideMatchesFromGit } from '../../secrets/hide-from-git.ts';
+import { formatZxid, hexZxid } from '../../base/format-zxid.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { duration, integerIn } from '../../framework/arguments/option-parsers.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 /** Larger than the largest log block that any server configuration allows. */

@@ -1,12 +1,12 @@
 import type { Client } from '@zkl/client-sdk';
-import { runLoad, type LoadKind, type LoadResult, type Operations } from '../../bench/run-load.js';
-import { CommandError, EXIT_INTERRUPTED, UsageError } from '../../output/explain-error.js';
-import type { JsonObject } from '../../output/output.js';
-import { formatTable } from '../../output/table.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import type { Context } from '../../framework/context.js';
-import { consistency, integerIn } from '../../framework/arguments/option-parsers.js';
+import { runLoad, type LoadKind, type LoadResult, type Operations } from '../../bench/run-load.ts';
+import { CommandError, EXIT_INTERRUPTED, UsageError } from '../../output/explain-error.ts';
+import type { JsonObject } from '../../output/output.ts';
+import { formatTable } from '../../output/table.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import type { Context } from '../../framework/context.ts';
+import { consistency, integerIn } from '../../framework/arguments/option-parsers.ts';
 
 const benchOptions = [
   {

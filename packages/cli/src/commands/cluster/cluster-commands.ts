@@ -1,19 +1,19 @@
-import { CLUSTER_SIZE_MAX } from '../../local-cluster/cluster-size.js';
-import { rememberedHint } from '../../local-cluster/config/config-file.js';
-import type { MemberStatus } from '../../local-cluster/members/member-status.js';
-import type { ProcessCluster } from '../../local-cluster/process-cluster.js';
-import { sizeOf } from '../../local-cluster/startup-errors.js';
-import { followLog, readLogTail } from '../../local-cluster/process/server-log.js';
-import { startProcessCluster } from '../../local-cluster/start-process-cluster.js';
-import { CommandError } from '../../output/explain-error.js';
-import type { ServerRow } from '../../output/server-row.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { spellHint } from '../../framework/hints/format-suggested-command.js';
-import { consoleHint } from './console-command.js';
-import type { Context } from '../../framework/context.js';
-import { showMembers, unpinFrom } from './member-commands.js';
-import { integerIn, serverId } from '../../framework/arguments/option-parsers.js';
-import { showRows } from './connect-command.js';
+import { CLUSTER_SIZE_MAX } from '../../local-cluster/cluster-size.ts';
+import { rememberedHint } from '../../local-cluster/config/config-file.ts';
+import type { MemberStatus } from '../../local-cluster/members/member-status.ts';
+import type { ProcessCluster } from '../../local-cluster/process-cluster.ts';
+import { sizeOf } from '../../local-cluster/startup-errors.ts';
+import { followLog, readLogTail } from '../../local-cluster/process/server-log.ts';
+import { startProcessCluster } from '../../local-cluster/start-process-cluster.ts';
+import { CommandError } from '../../output/explain-error.ts';
+import type { ServerRow } from '../../output/server-row.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { spellHint } from '../../framework/hints/format-suggested-command.ts';
+import { consoleHint } from './console-command.ts';
+import type { Context } from '../../framework/context.ts';
+import { showMembers, unpinFrom } from './member-commands.ts';
+import { integerIn, serverId } from '../../framework/arguments/option-parsers.ts';
+import { showRows } from './connect-command.ts';
 
 /** A row of the table for one member. */
 export function rowOf({ id, address, pid, status, memberList, process, error }: MemberStatus): ServerRow {

@@ -1,13 +1,13 @@
-import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../local-cluster/restart-and-catch-up.js';
-import { type FailoverEvent, killLeader } from '../../local-cluster/kill-leader.js';
-import type { ProcessCluster } from '../../local-cluster/process-cluster.js';
-import { CommandError, UsageError } from '../../output/explain-error.js';
-import { jsonZxid } from '../../output/result-metadata.js';
-import type { Style } from '../../output/style.js';
-import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import type { CommandSpec } from '../../framework/command.js';
-import type { Context } from '../../framework/context.js';
-import { serverId } from '../../framework/arguments/option-parsers.js';
+import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../local-cluster/restart-and-catch-up.ts';
+import { type FailoverEvent, killLeader } from '../../local-cluster/kill-leader.ts';
+import type { ProcessCluster } from '../../local-cluster/process-cluster.ts';
+import { CommandError, UsageError } from '../../output/explain-error.ts';
+import { jsonZxid } from '../../output/result-metadata.ts';
+import type { Style } from '../../output/style.ts';
+import { formatZxid, hexZxid } from '../../base/format-zxid.ts';
+import type { CommandSpec } from '../../framework/command.ts';
+import type { Context } from '../../framework/context.ts';
+import { serverId } from '../../framework/arguments/option-parsers.ts';
 
 /** The commands that kill and restart servers of a local cluster. */
 export const clusterFaultCommands: readonly CommandSpec[] = [

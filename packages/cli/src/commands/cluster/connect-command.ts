@@ -1,12 +1,12 @@
 import type { Problem } from '@zkl/console/internal/problems';
-import { CommandError } from '../../output/explain-error.js';
-import { formatCluster, jsonServer } from '../../output/cluster-table.js';
-import type { ServerRow } from '../../output/server-row.js';
-import { formatMetadata, jsonMetadata } from '../../output/result-metadata.js';
-import type { CommandSpec } from '../../framework/command.js';
-import { callOptions, type Context, timed } from '../../framework/context.js';
-import { serverId } from '../../framework/arguments/option-parsers.js';
-import { isUp } from '../../shell/is-server-up.js';
+import { CommandError } from '../../output/explain-error.ts';
+import { formatCluster, jsonServer } from '../../output/cluster-table.ts';
+import type { ServerRow } from '../../output/server-row.ts';
+import { formatMetadata, jsonMetadata } from '../../output/result-metadata.ts';
+import type { CommandSpec } from '../../framework/command.ts';
+import { callOptions, type Context, timed } from '../../framework/context.ts';
+import { serverId } from '../../framework/arguments/option-parsers.ts';
+import { isUp } from '../../shell/is-server-up.ts';
 
 /** The commands about the connection. */
 export const connectCommands: readonly CommandSpec[] = [

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import type { ProcessCluster } from '../../local-cluster/process-cluster.js';
-import { startConsoleProxy } from '../../console/console-proxy.js';
-import { CommandError, UsageError } from '../../output/explain-error.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
+import type { ProcessCluster } from '../../local-cluster/process-cluster.ts';
+import { startConsoleProxy } from '../../console/console-proxy.ts';
+import { CommandError, UsageError } from '../../output/explain-error.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
 
 /** `console`: serves the web console with the credentials of the command line. */
 export const consoleCommand: CommandSpec = defineCommand({

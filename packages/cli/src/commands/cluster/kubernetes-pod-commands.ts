@@ -1,11 +1,11 @@
-import { endBootstrap } from '../../kubernetes/record-bootstrap-done.js';
-import { apiOfPod, readOrdinals, type Ordinals } from '../../kubernetes/kubernetes-api.js';
-import { formatPodAddress, parsePodAddress, type PodAddress } from '../../kubernetes/pod-address.js';
-import { AFTER_FAILURE, removeSurplusPods } from '../../kubernetes/remove-surplus-servers.js';
-import { UsageError } from '../../output/explain-error.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { Connection, type Context } from '../../framework/context.js';
-import { duration } from '../../framework/arguments/option-parsers.js';
+import { endBootstrap } from '../../kubernetes/record-bootstrap-done.ts';
+import { apiOfPod, readOrdinals, type Ordinals } from '../../kubernetes/kubernetes-api.ts';
+import { formatPodAddress, parsePodAddress, type PodAddress } from '../../kubernetes/pod-address.ts';
+import { AFTER_FAILURE, removeSurplusPods } from '../../kubernetes/remove-surplus-servers.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { Connection, type Context } from '../../framework/context.ts';
+import { duration } from '../../framework/arguments/option-parsers.ts';
 
 const WAIT_MS = 60_000;
 /** How many of the remaining pods are tried first. They report the other members. */

@@ -1,6 +1,6 @@
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { apiOfPod } from '../../kubernetes/kubernetes-api.js';
-import { showLines } from '../../output/format-value.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { apiOfPod } from '../../kubernetes/kubernetes-api.ts';
+import { showLines } from '../../output/format-value.ts';
 
 /** What the Helm chart's hook Job and CronJob run. */
 export const kubernetesSecretsCommand: CommandSpec = defineCommand({
@@ -24,7 +24,7 @@ export const kubernetesSecretsCommand: CommandSpec = defineCommand({
   examples: ['kubernetes secrets zkl --policy zkl-policy --create'],
   async run({ output, signal }, [name = ''], options) {
     const api = await apiOfPod(process.env);
-    const { reconcileSecrets } = await import('../../kubernetes/secrets/reconcile-secrets.js');
+    const { reconcileSecrets } = await import('../../kubernetes/secrets/reconcile-secrets.ts');
     const { written, warnings } = await reconcileSecrets(api, { ...options, name, signal });
     output.answer({ command: 'kubernetes secrets', written, warnings }, () =>
       written.length > 0 ? `wrote ${written.join(', ')}` : `the Secret ${name} is up to date`,

@@ -1,6 +1,6 @@
 import type { ClusterLevel, LevelMember } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { describeLevel } from './level-and-limits-commands.js';
+import { describeLevel } from './level-and-limits-commands.ts';
 
 const member = (serverId: number, changes: Partial<LevelMember> = {}): LevelMember => ({
   serverId,

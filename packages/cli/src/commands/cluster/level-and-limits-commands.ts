@@ -1,8 +1,8 @@
 import { type ClusterLevel, type LevelMember, type LevelPlan } from '@zkl/client-sdk';
-import { UsageError } from '../../output/explain-error.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
+import { UsageError } from '../../output/explain-error.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
 
 /** The commands for cluster-wide settings: the feature level and the limits. */
 export const levelCommands: readonly CommandSpec[] = [

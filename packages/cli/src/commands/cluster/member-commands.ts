@@ -1,13 +1,13 @@
 import type { ClusterMembers } from '@zkl/client-sdk';
 import type { FullOverview } from '@zkl/client-sdk/internal/facts';
-import { identifyEndpoints } from '../../local-cluster/members/identify-endpoints.js';
-import { preferLeadersList } from '../../local-cluster/members/leader-member-list.js';
-import { spellCommand } from '../../framework/hints/format-suggested-command.js';
-import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
-import { formatProblems } from '../../output/problem-list.js';
-import type { CommandSpec } from '../../framework/command.js';
-import { callOptions, timed, type Context } from '../../framework/context.js';
-import { serverId } from '../../framework/arguments/option-parsers.js';
+import { identifyEndpoints } from '../../local-cluster/members/identify-endpoints.ts';
+import { preferLeadersList } from '../../local-cluster/members/leader-member-list.ts';
+import { spellCommand } from '../../framework/hints/format-suggested-command.ts';
+import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.ts';
+import { formatProblems } from '../../output/problem-list.ts';
+import type { CommandSpec } from '../../framework/command.ts';
+import { callOptions, timed, type Context } from '../../framework/context.ts';
+import { serverId } from '../../framework/arguments/option-parsers.ts';
 
 /** How long to wait for the leader's view before another server's is shown, in milliseconds. */
 const LEADER_TIMEOUT_MS = 2_000;

@@ -2,14 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { joinSignals } from '@zkl/client-sdk/internal/signals';
 import { notCheckedOf, observationsOf, PROBLEMS, findProblems, serverNotesOf } from '@zkl/console/internal/problems';
-import { CatchUpWait } from '../../status/catch-up-wait.js';
-import { readStatus } from '../../status/read-status.js';
-import type { Context } from '../../framework/context.js';
-import { spellCommand, spellForScripts } from '../../framework/hints/format-suggested-command.js';
-import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
-import { formatProblems, formatVerdict } from '../../output/problem-list.js';
-import { formatSpan } from '../../output/session-tables.js';
-import { showRows } from './connect-command.js';
+import { CatchUpWait } from '../../status/catch-up-wait.ts';
+import { readStatus } from '../../status/read-status.ts';
+import type { Context } from '../../framework/context.ts';
+import { spellCommand, spellForScripts } from '../../framework/hints/format-suggested-command.ts';
+import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.ts';
+import { formatProblems, formatVerdict } from '../../output/problem-list.ts';
+import { formatSpan } from '../../output/session-tables.ts';
+import { showRows } from './connect-command.ts';
 
 /** How long the leader may scan a large tree before it responds with its previous result. */
 const SCAN_WAIT_MS = 1_000;

@@ -1,4 +1,4 @@
-import { defineCommand, type CommandSpec } from '../../framework/command.js';
+import { defineCommand, type CommandSpec } from '../../framework/command.ts';
 
 export const statusCommand: CommandSpec = defineCommand({
   name: 'status',
@@ -27,5 +27,5 @@ export const statusCommand: CommandSpec = defineCommand({
     },
   ],
   // Loaded on demand, so that the other commands do not pay for the rules and their texts.
-  run: async (context, _, options) => (await import('./show-status.js')).showStatus(context, options),
+  run: async (context, _, options) => (await import('./show-status.ts')).showStatus(context, options),
 });

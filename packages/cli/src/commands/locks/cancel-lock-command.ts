@@ -1,9 +1,9 @@
 import { cancelLock } from '@zkl/client-sdk/internal/tools';
-import { zxid } from '../../framework/arguments/option-parsers.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { callOptions } from '../../framework/context.js';
-import { CommandError, EXIT_UNKNOWN, NO_EFFECT } from '../../output/explain-error.js';
-import { escapeName } from '../../output/format-value.js';
+import { zxid } from '../../framework/arguments/option-parsers.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { callOptions } from '../../framework/context.ts';
+import { CommandError, EXIT_UNKNOWN, NO_EFFECT } from '../../output/explain-error.ts';
+import { escapeName } from '../../output/format-value.ts';
 
 /** `locks cancel`: asks a lock's holder to stop, and waits for its confirmation. */
 export const cancelLockCommand: CommandSpec = defineCommand({

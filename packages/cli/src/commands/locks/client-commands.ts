@@ -1,13 +1,13 @@
 import { isIP, SocketAddress } from 'node:net';
 import { Inspector, missingClientsNotes, type ClientUsage } from '@zkl/client-sdk/inspect';
-import type { CommandSpec } from '../../framework/command.js';
-import { callOptions, timed, type Context } from '../../framework/context.js';
-import { escapeName } from '../../output/format-value.js';
-import { CommandError, UsageError } from '../../output/explain-error.js';
-import { formatSpan } from '../../output/session-tables.js';
-import { countOf } from '../../output/stat.js';
-import { formatTable } from '../../output/table.js';
-import { printReport } from './print-report.js';
+import type { CommandSpec } from '../../framework/command.ts';
+import { callOptions, timed, type Context } from '../../framework/context.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { CommandError, UsageError } from '../../output/explain-error.ts';
+import { formatSpan } from '../../output/session-tables.ts';
+import { countOf } from '../../output/stat.ts';
+import { formatTable } from '../../output/table.ts';
+import { printReport } from './print-report.ts';
 
 /** Selects sessions by their last client. Every field that is set must match. */
 export interface ClientFilter {

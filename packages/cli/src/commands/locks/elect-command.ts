@@ -1,12 +1,12 @@
 import { hostname } from 'node:os';
 import type { Session } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
-import { CommandError } from '../../output/explain-error.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { timed } from '../../framework/context.js';
-import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld } from './run-fenced.js';
-import { showHolding } from './lock-command.js';
-import { acrossSessions, sessionTimeoutOption } from '../../framework/command-session.js';
+import { CommandError } from '../../output/explain-error.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { timed } from '../../framework/context.ts';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld } from './run-fenced.ts';
+import { showHolding } from './lock-command.ts';
+import { acrossSessions, sessionTimeoutOption } from '../../framework/command-session.ts';
 
 /** `elect`: run a command on one of many machines at a time. */
 export const electCommand: CommandSpec = defineCommand({

@@ -1,15 +1,15 @@
 import { isZklError, Lock, ReadWriteLock, type Holding } from '@zkl/client-sdk';
 import { joinSignals } from '@zkl/client-sdk/internal/signals';
-import { escapeName } from '../../output/format-value.js';
-import { CommandError, EXIT_OK, UsageError } from '../../output/explain-error.js';
-import type { Output } from '../../output/output.js';
-import { JOBS_MAX } from '../../framework/background-jobs.js';
-import { showError } from '../../output/show-error.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { type Context, timed } from '../../framework/context.js';
-import { refuseNestedLock, variablesUnder } from './outer-locks.js';
-import { announceWait } from './waiting-notice.js';
+import { escapeName } from '../../output/format-value.ts';
+import { CommandError, EXIT_OK, UsageError } from '../../output/explain-error.ts';
+import type { Output } from '../../output/output.ts';
+import { JOBS_MAX } from '../../framework/background-jobs.ts';
+import { showError } from '../../output/show-error.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { type Context, timed } from '../../framework/context.ts';
+import { refuseNestedLock, variablesUnder } from './outer-locks.ts';
+import { announceWait } from './waiting-notice.ts';
 import {
   applyQuiet,
   cancelledError,
@@ -18,9 +18,9 @@ import {
   quietOption,
   runHeld,
   withCause,
-} from './run-fenced.js';
-import { duration, integerIn } from '../../framework/arguments/option-parsers.js';
-import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/command-session.js';
+} from './run-fenced.ts';
+import { duration, integerIn } from '../../framework/arguments/option-parsers.ts';
+import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/command-session.ts';
 
 const lockOptions = [
   { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },

@@ -1,8 +1,8 @@
 /** Finds a `zkl lock` that would wait for another `zkl lock` which in turn waits for it to exit. */
-import { orElse } from '../../base/or-else.js';
-import { listProcesses, type ProcessEntry } from '../../child-process/list-processes.js';
-import type { Context } from '../../framework/context.js';
-import { CommandError } from '../../output/explain-error.js';
+import { orElse } from '../../base/or-else.ts';
+import { listProcesses, type ProcessEntry } from '../../child-process/list-processes.ts';
+import type { Context } from '../../framework/context.ts';
+import { CommandError } from '../../output/explain-error.ts';
 
 /** The locks that a command runs under. Servers would check a name that starts with `ZKL_`. */
 const VARIABLE = '_ZKL_LOCKS';

@@ -1,5 +1,5 @@
-import type { Context } from '../../framework/context.js';
-import type { JsonObject } from '../../output/output.js';
+import type { Context } from '../../framework/context.ts';
+import type { JsonObject } from '../../output/output.ts';
 
 /** How long a finished report may be delayed to look up the leader. */
 const LEADER_TIMEOUT_MS = 2_000;

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { ZklError } from '@zkl/client-sdk';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Context } from '../../framework/context.js';
-import { Output } from '../../output/output.js';
-import { runFenced } from './run-fenced.js';
+import type { Context } from '../../framework/context.ts';
+import { Output } from '../../output/output.ts';
+import { runFenced } from './run-fenced.ts';
 
 const CANCELLED = new ZklError({ code: 'CANCELLED', message: 'cancelled', outcome: 'rejected' });
 const HOUR_MS = 3_600_000;

@@ -1,13 +1,13 @@
 import { isZklError } from '@zkl/client-sdk';
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
-import { CommandError } from '../../output/explain-error.js';
-import { showError } from '../../output/show-error.js';
-import type { OptionSpec } from '../../framework/command.js';
-import { duration } from '../../framework/arguments/option-parsers.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import type { Context } from '../../framework/context.js';
-import type { GuardedCommand } from '../../child-process/guarded-command.js';
-import { runUserCommand, type UserCommandEnd, type UserCommandOptions } from '../../child-process/user-command.js';
+import { CommandError } from '../../output/explain-error.ts';
+import { showError } from '../../output/show-error.ts';
+import type { OptionSpec } from '../../framework/command.ts';
+import { duration } from '../../framework/arguments/option-parsers.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import type { Context } from '../../framework/context.ts';
+import type { GuardedCommand } from '../../child-process/guarded-command.ts';
+import { runUserCommand, type UserCommandEnd, type UserCommandOptions } from '../../child-process/user-command.ts';
 
 /** The environment variable that passes the fencing token to a command, as a decimal number. */
 export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';

@@ -1,9 +1,9 @@
 import type { Session } from '@zkl/client-sdk';
-import { UsageError } from '../../output/explain-error.js';
-import { hexZxid } from '../../base/format-zxid.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import type { Context } from '../../framework/context.js';
-import { sessionTimeoutOption, useSession } from '../../framework/command-session.js';
+import { UsageError } from '../../output/explain-error.ts';
+import { hexZxid } from '../../base/format-zxid.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import type { Context } from '../../framework/context.ts';
+import { sessionTimeoutOption, useSession } from '../../framework/command-session.ts';
 
 /** `session`: shows, opens or closes the shell's session. */
 export const sessionCommand: CommandSpec = defineCommand({

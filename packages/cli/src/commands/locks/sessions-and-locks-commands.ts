@@ -1,19 +1,19 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { conflictNote, describeBacklog, describeDeadlock, withAllHolders } from '@zkl/console/internal';
 import { readZxid } from '@zkl/server/internal/command-line';
-import { escapeName } from '../../output/format-value.js';
-import { CommandError, UsageError } from '../../output/explain-error.js';
-import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
-import { countOf } from '../../output/stat.js';
-import { hexZxid } from '../../base/format-zxid.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import { spellHint } from '../../framework/hints/format-suggested-command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { callOptions, timed, type Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
-import { cancelLockCommand } from './cancel-lock-command.js';
-import { printReport } from './print-report.js';
-import { clientsCommand, endSessionsOf, ipAddress } from './client-commands.js';
+import { escapeName } from '../../output/format-value.ts';
+import { CommandError, UsageError } from '../../output/explain-error.ts';
+import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.ts';
+import { countOf } from '../../output/stat.ts';
+import { hexZxid } from '../../base/format-zxid.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import { spellHint } from '../../framework/hints/format-suggested-command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { callOptions, timed, type Context } from '../../framework/context.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { cancelLockCommand } from './cancel-lock-command.ts';
+import { printReport } from './print-report.ts';
+import { clientsCommand, endSessionsOf, ipAddress } from './client-commands.ts';
 
 const FREE_LOCK_HINT =
   'to free a lock, try `zkl locks cancel PATH`, then `zkl sessions end ID`, which does not stop the process';

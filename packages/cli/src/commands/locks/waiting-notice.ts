@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Inspector } from '@zkl/client-sdk/inspect';
-import { callOptions, type Context } from '../../framework/context.js';
-import { escapeName } from '../../output/format-value.js';
-import { describeHolders } from '../../output/session-tables.js';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { describeHolders } from '../../output/session-tables.ts';
 
 /** A free lock is acquired sooner. */
 const QUIET_WAIT_MS = 500;

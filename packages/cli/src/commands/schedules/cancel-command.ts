@@ -1,12 +1,12 @@
 import { isZklError, TimeoutError } from '@zkl/client-sdk';
 import type { JobRun } from '@zkl/client-sdk/recipes/schedule';
-import { commandLine } from '../../framework/hints/format-suggested-command.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import type { Context } from '../../framework/context.js';
-import { escapeName } from '../../output/format-value.js';
-import { CommandError, EXIT_OK, EXIT_UNKNOWN } from '../../output/explain-error.js';
-import { formatTime } from '../../output/job-tables.js';
-import { locate, parseTime, pathOption, refuseCheck, showJobNamedLike } from './schedules-commands.js';
+import { commandLine } from '../../framework/hints/format-suggested-command.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import type { Context } from '../../framework/context.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { CommandError, EXIT_OK, EXIT_UNKNOWN } from '../../output/explain-error.ts';
+import { formatTime } from '../../output/job-tables.ts';
+import { locate, parseTime, pathOption, refuseCheck, showJobNamedLike } from './schedules-commands.ts';
 
 const COMMAND = 'schedules cancel';
 

@@ -1,10 +1,10 @@
 import { PREVIEW_COUNT_MAX } from '@zkl/client-sdk/internal/tools';
 import { previewSchedule } from '@zkl/client-sdk/recipes/schedule';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
-import { EXIT_OK, UsageError } from '../../output/explain-error.js';
-import { formatTime } from '../../output/job-tables.js';
-import { parseTime, showJobNamedLike } from './schedules-commands.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { EXIT_OK, UsageError } from '../../output/explain-error.ts';
+import { formatTime } from '../../output/job-tables.ts';
+import { parseTime, showJobNamedLike } from './schedules-commands.ts';
 
 const COMMAND = 'schedules preview';
 const COUNT = 5;

@@ -2,14 +2,14 @@ import { posix } from 'node:path';
 import { isZklError, type CallOptions } from '@zkl/client-sdk';
 import { listJobs, SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
 import { Schedules, type JobStatus } from '@zkl/client-sdk/recipes/schedule';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { escapeName } from '../../output/format-value.js';
-import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
-import { formatJob, formatJobs, formatLongRun, formatProblems, jsonJob, formatTime } from '../../output/job-tables.js';
-import type { JsonObject, Output } from '../../output/output.js';
-import { countOf } from '../../output/stat.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.ts';
+import { formatJob, formatJobs, formatLongRun, formatProblems, jsonJob, formatTime } from '../../output/job-tables.ts';
+import type { JsonObject, Output } from '../../output/output.ts';
+import { countOf } from '../../output/stat.ts';
 
 export const pathOption = {
   flags: '--path <path>',

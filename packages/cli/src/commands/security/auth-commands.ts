@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import type { Identity } from '@zkl/client-sdk';
-import { showLines } from '../../output/format-value.js';
-import { CommandError, UsageError } from '../../output/explain-error.js';
-import { newToken } from '../../secrets/new-token.js';
-import { hideFromGit } from '../../secrets/hide-from-git.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { callOptions, type Context } from '../../framework/context.js';
+import { showLines } from '../../output/format-value.ts';
+import { CommandError, UsageError } from '../../output/explain-error.ts';
+import { newToken } from '../../secrets/new-token.ts';
+import { hideFromGit } from '../../secrets/hide-from-git.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
 
 /** The authentication commands. */
 export const authCommands: readonly CommandSpec[] = [

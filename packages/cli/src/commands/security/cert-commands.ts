@@ -8,15 +8,15 @@ import {
   type CertificateFiles,
   type WriteOptions,
 } from '@zkl/server/internal/certificates';
-import { TLS_DIRECTORY } from '../../local-cluster/config/cluster-tls.js';
-import { escapeName } from '../../output/format-value.js';
-import { UsageError } from '../../output/explain-error.js';
-import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.js';
-import { hideFromGit } from '../../secrets/hide-from-git.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import type { Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
+import { TLS_DIRECTORY } from '../../local-cluster/config/cluster-tls.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.ts';
+import { hideFromGit } from '../../secrets/hide-from-git.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import type { Context } from '../../framework/context.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
 
 const CALLER_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 

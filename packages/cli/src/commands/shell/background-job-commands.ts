@@ -1,7 +1,7 @@
-import { escapeName } from '../../output/format-value.js';
-import { UsageError } from '../../output/explain-error.js';
-import type { CommandSpec } from '../../framework/command.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
+import { escapeName } from '../../output/format-value.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import type { CommandSpec } from '../../framework/command.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
 
 const jobId = integerIn('a job', 1, Number.MAX_SAFE_INTEGER);
 

@@ -1,8 +1,8 @@
-import { escapeName } from '../../output/format-value.js';
-import { CommandError, missingZnodeHint, UsageError } from '../../output/explain-error.js';
-import type { CommandSpec } from '../../framework/command.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { resolvePath } from '../../framework/arguments/znode-paths.js';
+import { escapeName } from '../../output/format-value.ts';
+import { CommandError, missingZnodeHint, UsageError } from '../../output/explain-error.ts';
+import type { CommandSpec } from '../../framework/command.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { resolvePath } from '../../framework/arguments/znode-paths.ts';
 
 /** The commands for the shell's working directory. */
 export const directoryCommands: readonly CommandSpec[] = [

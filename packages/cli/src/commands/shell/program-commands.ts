@@ -1,7 +1,7 @@
 import manifest from '../../../package.json' with { type: 'json' };
-import { COMPLETION_SCRIPTS } from '../../completion/shell-scripts.js';
-import { UsageError } from '../../output/explain-error.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { COMPLETION_SCRIPTS } from '../../completion/shell-scripts.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import type { CommandSpec } from '../../framework/command.ts';
 
 const exit: CommandSpec = {
   name: 'exit',

@@ -1,16 +1,16 @@
 import type { ChangeVisitor, Moment } from '@zkl/server/backup';
-import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import type { Context } from '../../framework/context.js';
-import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
-import { countOf } from '../../output/stat.js';
-import { isBelow, toAbsolute, toRelative } from '../../transfer/subtree-entry.js';
-import { type GivenMoment, parseMoment, requireNotAfter, toBigint } from '../../transfer/point-in-time-options.js';
-import { describeMoment, pathInBackup, readerOf, subtreeOf, znodesOf } from '../../transfer/read-backup.js';
-import { requirePath } from '../../transfer/read-source.js';
-import { showNotes } from '../../transfer/print-progress.js';
-import { lastChangesOf, showLastChanges } from '../../undo/changes/show-last-changes.js';
-import { LoggedChanges } from '../../undo/changes/logged-changes.js';
-import { RecentChanges } from '../../undo/changes/recent-changes.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.ts';
+import type { Context } from '../../framework/context.ts';
+import { jsonValue, escapeName, formatValue } from '../../output/format-value.ts';
+import { countOf } from '../../output/stat.ts';
+import { isBelow, toAbsolute, toRelative } from '../../transfer/subtree-entry.ts';
+import { type GivenMoment, parseMoment, requireNotAfter, toBigint } from '../../transfer/point-in-time-options.ts';
+import { describeMoment, pathInBackup, readerOf, subtreeOf, znodesOf } from '../../transfer/read-backup.ts';
+import { requirePath } from '../../transfer/read-source.ts';
+import { showNotes } from '../../transfer/print-progress.ts';
+import { lastChangesOf, showLastChanges } from '../../undo/changes/show-last-changes.ts';
+import { LoggedChanges } from '../../undo/changes/logged-changes.ts';
+import { RecentChanges } from '../../undo/changes/recent-changes.ts';
 
 /** The list by author covers only the end of a long log. */
 const LISTED_BYTES_MAX = 64 * 1024 * 1024;

@@ -1,21 +1,21 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { resolvePath } from '../../framework/arguments/znode-paths.js';
-import { escapeName } from '../../output/format-value.js';
-import { UsageError } from '../../output/explain-error.js';
-import { countOf } from '../../output/stat.js';
-import { isBelow, nameOf, toAbsolute } from '../../transfer/subtree-entry.js';
-import { refused } from '../../transfer/errors.js';
-import { plan, type Step } from '../../transfer/plan-changes.js';
-import { readSubtree, requirePath, Source } from '../../transfer/read-source.js';
-import { keepLaterState } from '../../transfer/keep-later-state.js';
-import { RecipeReport } from '../../transfer/recipe-report.js';
-import { withSequences } from '../../transfer/sequence-counters.js';
-import { RESUME_HINT, runPlan, type Totals } from '../../transfer/run-plan.js';
-import { copyOptions } from '../../transfer/transfer-options.js';
-import { requireNoHeldLock } from './refuse-held-locks.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { resolvePath } from '../../framework/arguments/znode-paths.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import { countOf } from '../../output/stat.ts';
+import { isBelow, nameOf, toAbsolute } from '../../transfer/subtree-entry.ts';
+import { refused } from '../../transfer/errors.ts';
+import { plan, type Step } from '../../transfer/plan-changes.ts';
+import { readSubtree, requirePath, Source } from '../../transfer/read-source.ts';
+import { keepLaterState } from '../../transfer/keep-later-state.ts';
+import { RecipeReport } from '../../transfer/recipe-report.ts';
+import { withSequences } from '../../transfer/sequence-counters.ts';
+import { RESUME_HINT, runPlan, type Totals } from '../../transfer/run-plan.ts';
+import { copyOptions } from '../../transfer/transfer-options.ts';
+import { requireNoHeldLock } from './refuse-held-locks.ts';
 
 const moveOptions = [
   ...copyOptions,

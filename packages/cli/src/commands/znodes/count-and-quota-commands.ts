@@ -1,11 +1,11 @@
 import type { Quota } from '@zkl/client-sdk';
-import { UsageError } from '../../output/explain-error.js';
-import { escapeName } from '../../output/format-value.js';
-import { countOf } from '../../output/stat.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { answer, callOptions, timed } from '../../framework/context.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
-import { attribution, readOptions, toReadOptions } from './register-commands.js';
+import { UsageError } from '../../output/explain-error.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { countOf } from '../../output/stat.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { answer, callOptions, timed } from '../../framework/context.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { attribution, readOptions, toReadOptions } from './register-commands.ts';
 
 const BOUNDS = ['countSoft', 'countHard', 'bytesSoft', 'bytesHard'] as const satisfies readonly (keyof Quota)[];
 

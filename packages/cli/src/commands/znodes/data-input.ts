@@ -1,14 +1,14 @@
 import { createReadStream, fstatSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import { VALUE_BYTES_LIMIT_MAX } from '@zkl/client-sdk/internal/tools';
-import { invisibleBytesOf } from '../../base/decode-text.js';
-import { UsageError } from '../../output/explain-error.js';
-import { hasSyntax, loadSyntaxCheck } from '../../transfer/check-value-syntax.js';
-import { refused } from '../../transfer/errors.js';
-import { showNotes } from '../../transfer/print-progress.js';
-import type { OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { callOptions, type Context } from '../../framework/context.js';
+import { invisibleBytesOf } from '../../base/decode-text.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import { hasSyntax, loadSyntaxCheck } from '../../transfer/check-value-syntax.ts';
+import { refused } from '../../transfer/errors.ts';
+import { showNotes } from '../../transfer/print-progress.ts';
+import type { OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
 
 /** The `--from-file` option of commands that store data. */
 export const fromFile = {

@@ -1,14 +1,14 @@
 import { type Client, type ConditionalWriteOptions, isZklError } from '@zkl/client-sdk';
-import { escapeName } from '../../output/format-value.js';
-import { UsageError } from '../../output/explain-error.js';
-import { countOf } from '../../output/stat.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { answer, callOptions, type Context, timed } from '../../framework/context.js';
-import { requireNoHeldLock } from './refuse-held-locks.js';
-import { attribution } from './register-commands.js';
-import { conditionOptions, toCondition } from './znode-commands.js';
-import { resolvePath } from '../../framework/arguments/znode-paths.js';
+import { escapeName } from '../../output/format-value.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import { countOf } from '../../output/stat.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { answer, callOptions, type Context, timed } from '../../framework/context.ts';
+import { requireNoHeldLock } from './refuse-held-locks.ts';
+import { attribution } from './register-commands.ts';
+import { conditionOptions, toCondition } from './znode-commands.ts';
+import { resolvePath } from '../../framework/arguments/znode-paths.ts';
 
 const breakLocks = {
   flags: '--break-locks',

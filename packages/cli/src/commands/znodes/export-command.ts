@@ -1,19 +1,19 @@
 import { realpath, stat, writeFile } from 'node:fs/promises';
-import { replaceFile } from '../../base/replace-file.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { answer, type Context } from '../../framework/context.js';
-import { escapeName } from '../../output/format-value.js';
-import { CommandError } from '../../output/explain-error.js';
-import type { JsonObject } from '../../output/output.js';
-import { countOf } from '../../output/stat.js';
-import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import { parseMoment } from '../../transfer/point-in-time-options.js';
-import { pathInBackup, readBackupSubtree } from '../../transfer/read-backup.js';
-import { requirePath, Source } from '../../transfer/read-source.js';
-import { Examples, inChunks, printAll, showNotes } from '../../transfer/print-progress.js';
-import { exportText } from '../../transfer/write-export.js';
-import { limitHeapGrowth } from './limit-heap-growth.js';
+import { replaceFile } from '../../base/replace-file.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { answer, type Context } from '../../framework/context.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { CommandError } from '../../output/explain-error.ts';
+import type { JsonObject } from '../../output/output.ts';
+import { countOf } from '../../output/stat.ts';
+import { formatZxid, hexZxid } from '../../base/format-zxid.ts';
+import { parseMoment } from '../../transfer/point-in-time-options.ts';
+import { pathInBackup, readBackupSubtree } from '../../transfer/read-backup.ts';
+import { requirePath, Source } from '../../transfer/read-source.ts';
+import { Examples, inChunks, printAll, showNotes } from '../../transfer/print-progress.ts';
+import { exportText } from '../../transfer/write-export.ts';
+import { limitHeapGrowth } from './limit-heap-growth.ts';
 
 const exportOptions = [
   { flags: '--at <zxid|time>', summary: 'export the state at this zxid or time' },
@@ -59,7 +59,7 @@ async function readSource(context: Context, path: string, { at, from }: Options)
     return new Source({ ...(await readBackupSubtree(from, pathInBackup(context, path), until)), root: path });
   }
   if (until === undefined) return Source.read(context, path);
-  return (await import('../../undo/read-earlier-subtree.js')).readEarlierSource(context, path, until);
+  return (await import('../../undo/read-earlier-subtree.ts')).readEarlierSource(context, path, until);
 }
 
 async function exportSubtree(context: Context, path: string, options: Options): Promise<void> {

@@ -1,16 +1,16 @@
 import type { ZnodeVersion } from '@zkl/client-sdk';
-import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
-import { UsageError } from '../../output/explain-error.js';
-import { jsonStat } from '../../output/stat.js';
-import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import { historyPath, loadHistory } from '../../shell/history-file.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
-import { showBackupHistory } from './backup-history.js';
-import { readOptions, toReadOptions } from './register-commands.js';
-import { resolvePath } from '../../framework/arguments/znode-paths.js';
+import { jsonValue, escapeName, formatValue } from '../../output/format-value.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import { jsonStat } from '../../output/stat.ts';
+import { formatZxid, hexZxid } from '../../base/format-zxid.ts';
+import { historyPath, loadHistory } from '../../shell/history-file.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { showBackupHistory } from './backup-history.ts';
+import { readOptions, toReadOptions } from './register-commands.ts';
+import { resolvePath } from '../../framework/arguments/znode-paths.ts';
 
 const historyOptions = [
   {
@@ -75,7 +75,7 @@ async function showVersions(
         '--consistency local and --at-least do not work with --recursive or --since',
         'Leave them out: the list has every acknowledged write. Without a quorum, pass --from with a copy of a data directory.',
       );
-    return (await import('./recent-history.js')).showRecentChanges(context, path, options);
+    return (await import('./recent-history.ts')).showRecentChanges(context, path, options);
   }
   const client = await connection.client();
   const limit = options.limit;
@@ -97,7 +97,7 @@ async function showVersions(
   const index = versions.findIndex(({ stat }) => stat === undefined);
   const deletedAt = versions[index]?.zxid;
   if (deletedAt !== undefined && !output.json) {
-    const { showUndoOfDeletion } = await import('./recent-history.js');
+    const { showUndoOfDeletion } = await import('./recent-history.ts');
     await showUndoOfDeletion(context, path, deletedAt, options.consistency === 'local');
   }
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))

@@ -1,13 +1,13 @@
 import { type Child, isZklError } from '@zkl/client-sdk';
-import { escapeName } from '../../output/format-value.js';
-import type { ResultMetadata } from '../../output/result-metadata.js';
-import type { JsonObject } from '../../output/output.js';
-import { countOf, jsonStat, listStat } from '../../output/stat.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { answer, callOptions, type Context, timed } from '../../framework/context.js';
-import { OrderedWalk } from './ordered-walk.js';
-import { attribution, readOptions, toReadOptions } from './register-commands.js';
+import { escapeName } from '../../output/format-value.ts';
+import type { ResultMetadata } from '../../output/result-metadata.ts';
+import type { JsonObject } from '../../output/output.ts';
+import { countOf, jsonStat, listStat } from '../../output/stat.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { answer, callOptions, type Context, timed } from '../../framework/context.ts';
+import { OrderedWalk } from './ordered-walk.ts';
+import { attribution, readOptions, toReadOptions } from './register-commands.ts';
 
 const listOptions = [
   { flags: '-R, --recursive', summary: 'list the paths of all descendants, parents first' },

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ChildrenOptions, Client } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { OrderedWalk } from './ordered-walk.js';
+import { OrderedWalk } from './ordered-walk.ts';
 
 /** A tree at `/r` with this many children on each level. It answers once a turn. */
 function treeOf(widths: readonly number[], failsOnce = new Set<string>()) {

@@ -1,7 +1,7 @@
 import { isZklError, type CallOptions, type Client, type Stat } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
-import { unitMs } from '../../framework/arguments/option-parsers.js';
-import type { JsonObject } from '../../output/output.js';
+import { unitMs } from '../../framework/arguments/option-parsers.ts';
+import type { JsonObject } from '../../output/output.ts';
 
 /** What `stat` adds for a TTL znode. It takes another request, because a stat has no TTL. */
 export async function readTtl(

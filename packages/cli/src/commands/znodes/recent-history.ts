@@ -1,18 +1,18 @@
 /** What `history` shows of a whole subtree, from the servers' change history. */
 import type { PastChange } from '@zkl/client-sdk/internal/tools';
-import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import { commandLine } from '../../framework/hints/format-suggested-command.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { countOf } from '../../output/stat.js';
-import { parentOf, toAbsolute } from '../../transfer/subtree-entry.js';
-import { parseMoment, requirePast, toBigint } from '../../transfer/point-in-time-options.js';
-import { readSubtree, requirePath } from '../../transfer/read-source.js';
-import { showNotes } from '../../transfer/print-progress.js';
-import { lastChangesOf, showLastChanges } from '../../undo/changes/show-last-changes.js';
-import { partialNote, reaches } from '../../undo/restore-point.js';
-import { RecentChanges } from '../../undo/changes/recent-changes.js';
-import { type ChangeListOptions, showChange } from './backup-history.js';
-import { limitHeapGrowth } from './limit-heap-growth.js';
+import { formatZxid, hexZxid } from '../../base/format-zxid.ts';
+import { commandLine } from '../../framework/hints/format-suggested-command.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { countOf } from '../../output/stat.ts';
+import { parentOf, toAbsolute } from '../../transfer/subtree-entry.ts';
+import { parseMoment, requirePast, toBigint } from '../../transfer/point-in-time-options.ts';
+import { readSubtree, requirePath } from '../../transfer/read-source.ts';
+import { showNotes } from '../../transfer/print-progress.ts';
+import { lastChangesOf, showLastChanges } from '../../undo/changes/show-last-changes.ts';
+import { partialNote, reaches } from '../../undo/restore-point.ts';
+import { RecentChanges } from '../../undo/changes/recent-changes.ts';
+import { type ChangeListOptions, showChange } from './backup-history.ts';
+import { limitHeapGrowth } from './limit-heap-growth.ts';
 
 const LIMIT_DEFAULT = 100;
 

@@ -1,7 +1,7 @@
 import { type Deletion, findHeldLock } from '@zkl/client-sdk/internal/tools';
-import { callOptions, type Context } from '../../framework/context.js';
-import { escapeName } from '../../output/format-value.js';
-import { refused } from '../../transfer/errors.js';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { refused } from '../../transfer/errors.ts';
 
 /**
  * Refuses to delete or move the znode of a lock's holder or waiter, or a subtree that has one.

@@ -1,12 +1,12 @@
 import type { ReadOptions } from '@zkl/client-sdk';
-import { jsonValue, formatValue } from '../../output/format-value.js';
-import { UsageError } from '../../output/explain-error.js';
-import { hexZxid, formatZxid } from '../../base/format-zxid.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { answer, callOptions, timed } from '../../framework/context.js';
-import * as parsers from '../../framework/arguments/option-parsers.js';
-import type { ResultMetadata } from '../../output/result-metadata.js';
+import { jsonValue, formatValue } from '../../output/format-value.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import { hexZxid, formatZxid } from '../../base/format-zxid.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { answer, callOptions, timed } from '../../framework/context.ts';
+import * as parsers from '../../framework/arguments/option-parsers.ts';
+import type { ResultMetadata } from '../../output/result-metadata.ts';
 
 /** The options of every command that reads. */
 export const readOptions = [

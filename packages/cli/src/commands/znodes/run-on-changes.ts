@@ -1,13 +1,13 @@
 import type { Client } from '@zkl/client-sdk';
-import { asText, escapeName } from '../../output/format-value.js';
-import { EXIT_OK } from '../../output/explain-error.js';
-import type { Output } from '../../output/output.js';
-import { formatZxid, hexZxid } from '../../base/format-zxid.js';
-import type { Context } from '../../framework/context.js';
-import type { WatchRunInput } from './watch-run-input.js';
-import type { CommandEnd, GuardedCommand } from '../../child-process/guarded-command.js';
-import { untilRegistered, type WatchRequest } from './watch-job.js';
-import { runUserCommand } from '../../child-process/user-command.js';
+import { asText, escapeName } from '../../output/format-value.ts';
+import { EXIT_OK } from '../../output/explain-error.ts';
+import type { Output } from '../../output/output.ts';
+import { formatZxid, hexZxid } from '../../base/format-zxid.ts';
+import type { Context } from '../../framework/context.ts';
+import type { WatchRunInput } from './watch-run-input.ts';
+import type { CommandEnd, GuardedCommand } from '../../child-process/guarded-command.ts';
+import { untilRegistered, type WatchRequest } from './watch-job.ts';
+import { runUserCommand } from '../../child-process/user-command.ts';
 
 /** Size limit for ZKL_VALUE, because Linux limits the size of an environment variable. */
 const VARIABLE_BYTES_MAX = 100_000;
@@ -38,7 +38,7 @@ export async function runOnChanges(
   onReady: () => void,
 ): Promise<number> {
   const { path, scope, from, count = Infinity } = request;
-  const { WatchBatcher } = await import('./watch-batcher.js');
+  const { WatchBatcher } = await import('./watch-batcher.ts');
   const isNode = scope === 'node';
   // Without `from`, request the current state first. That snapshot triggers the first run.
   const watch = client.watch(path, { scope, from, snapshot: from === undefined, data: isNode, stat: isNode, signal });

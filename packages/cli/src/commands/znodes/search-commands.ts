@@ -1,17 +1,17 @@
 import type { Stat } from '@zkl/client-sdk';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { answer, callOptions, type Context } from '../../framework/context.js';
-import { byteSize, duration, integerIn, glob } from '../../framework/arguments/option-parsers.js';
-import { readOptions, toReadOptions } from './register-commands.js';
-import { jsonText, escapeName } from '../../output/format-value.js';
-import { UsageError } from '../../output/explain-error.js';
-import type { ResultMetadata } from '../../output/result-metadata.js';
-import { countOf, jsonStat, listStat } from '../../output/stat.js';
-import { forEachItem, isBelow, nameOf, toAbsolute } from '../../transfer/subtree-entry.js';
-import { printAll, progress } from '../../transfer/print-progress.js';
-import { Spool } from '../../transfer/sorted-spool.js';
-import { walk, type WalkOptions } from '../../transfer/walk-subtree.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { answer, callOptions, type Context } from '../../framework/context.ts';
+import { byteSize, duration, integerIn, glob } from '../../framework/arguments/option-parsers.ts';
+import { readOptions, toReadOptions } from './register-commands.ts';
+import { jsonText, escapeName } from '../../output/format-value.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import type { ResultMetadata } from '../../output/result-metadata.ts';
+import { countOf, jsonStat, listStat } from '../../output/stat.ts';
+import { forEachItem, isBelow, nameOf, toAbsolute } from '../../transfer/subtree-entry.ts';
+import { printAll, progress } from '../../transfer/print-progress.ts';
+import { Spool } from '../../transfer/sorted-spool.ts';
+import { walk, type WalkOptions } from '../../transfer/walk-subtree.ts';
 
 /** What the servers count for each znode against `limits.dataBytesMax`, besides name and data. */
 const ZNODE_BYTES = 150;

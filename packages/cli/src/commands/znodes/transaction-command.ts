@@ -1,25 +1,25 @@
 import { addAbortSignal } from 'node:stream';
 import type { StepResult, TransactionResult } from '@zkl/client-sdk';
-import { requireText, textLines } from '../../input/text-lines.js';
-import { escapeName, formatValue, jsonValue } from '../../output/format-value.js';
-import { EXIT_FAILED, UsageError } from '../../output/explain-error.js';
-import { jsonMetadata } from '../../output/result-metadata.js';
-import type { JsonObject } from '../../output/output.js';
-import { briefStat, countOf, jsonStat } from '../../output/stat.js';
-import type { Style } from '../../output/style.js';
-import { formatZxid } from '../../base/format-zxid.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { answer, callOptions, type Context, timed } from '../../framework/context.js';
-import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/command-session.js';
-import { requireNoHeldLock } from './refuse-held-locks.js';
-import { attribution } from './register-commands.js';
-import { resolvePath } from '../../framework/arguments/znode-paths.js';
+import { requireText, textLines } from '../../input/text-lines.ts';
+import { escapeName, formatValue, jsonValue } from '../../output/format-value.ts';
+import { EXIT_FAILED, UsageError } from '../../output/explain-error.ts';
+import { jsonMetadata } from '../../output/result-metadata.ts';
+import type { JsonObject } from '../../output/output.ts';
+import { briefStat, countOf, jsonStat } from '../../output/stat.ts';
+import type { Style } from '../../output/style.ts';
+import { formatZxid } from '../../base/format-zxid.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { answer, callOptions, type Context, timed } from '../../framework/context.ts';
+import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/command-session.ts';
+import { requireNoHeldLock } from './refuse-held-locks.ts';
+import { attribution } from './register-commands.ts';
+import { resolvePath } from '../../framework/arguments/znode-paths.ts';
 import {
   readArguments,
   readLines,
   type TransactionLine,
   transactionUsage,
-} from '../../framework/transaction/parse-transaction.js';
+} from '../../framework/transaction/parse-transaction.ts';
 
 /** Maximum number of lines read from standard input. No valid transaction is this long. */
 const LINES_MAX = 10_000;

@@ -1,12 +1,12 @@
 import { type Child, type ChildrenPage, isZklError } from '@zkl/client-sdk';
-import { escapeName } from '../../output/format-value.js';
-import type { Output } from '../../output/output.js';
-import { countOf, jsonStat } from '../../output/stat.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { answer, callOptions, timed } from '../../framework/context.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
-import { OrderedWalk } from './ordered-walk.js';
-import { attribution, readOptions, toReadOptions } from './register-commands.js';
+import { escapeName } from '../../output/format-value.ts';
+import type { Output } from '../../output/output.ts';
+import { countOf, jsonStat } from '../../output/stat.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { answer, callOptions, timed } from '../../framework/context.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { OrderedWalk } from './ordered-walk.ts';
+import { attribution, readOptions, toReadOptions } from './register-commands.ts';
 
 const LIMIT_DEFAULT = 1_000;
 const PAGE_SIZE_MAX = 1_000;

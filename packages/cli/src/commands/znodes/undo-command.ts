@@ -1,7 +1,7 @@
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import { integerIn } from '../../framework/arguments/option-parsers.js';
-import { dropAcls } from '../../transfer/transfer-options.js';
-import { limitHeapGrowth } from './limit-heap-growth.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { dropAcls } from '../../transfer/transfer-options.ts';
+import { limitHeapGrowth } from './limit-heap-growth.ts';
 
 /** `undo`: takes back the writes that the user names. */
 export const undoCommand: CommandSpec = defineCommand({
@@ -49,6 +49,6 @@ export const undoCommand: CommandSpec = defineCommand({
   ],
   run: async (context, [path = ''], options) => {
     using _limit = limitHeapGrowth(20);
-    return await (await import('../../undo/run-undo.js')).runUndo(context, path, options);
+    return await (await import('../../undo/run-undo.ts')).runUndo(context, path, options);
   },
 });

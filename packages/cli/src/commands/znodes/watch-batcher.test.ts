@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Watch } from '@zkl/client-sdk';
 import { expect, test, vi } from 'vitest';
-import { WatchBatcher } from './watch-batcher.js';
+import { WatchBatcher } from './watch-batcher.ts';
 
 /** A watch with a change that has arrived since the last run was taken. */
 async function withChange() {

@@ -1,5 +1,5 @@
 import type { Watch, WatchStep } from '@zkl/client-sdk';
-import { type WatchRunInput, DueRuns } from './watch-run-input.js';
+import { type WatchRunInput, DueRuns } from './watch-run-input.ts';
 
 /**
  * Consumes a watch in the background, also while the user's command runs, and batches its changes.

@@ -1,18 +1,18 @@
 import type { Client, SnapshotNode, WatchEvent } from '@zkl/client-sdk';
 import { programOf } from '@zkl/client-sdk/internal/tools';
-import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
-import { UsageError } from '../../output/explain-error.js';
-import { jsonZxid } from '../../output/result-metadata.js';
-import type { JsonObject, Output } from '../../output/output.js';
-import { countOf } from '../../output/stat.js';
-import type { Style } from '../../output/style.js';
-import { formatZxid } from '../../base/format-zxid.js';
-import { type CommandSpec, defineCommand } from '../../framework/command.js';
-import type { Context } from '../../framework/context.js';
-import { integerIn, typedZxid } from '../../framework/arguments/option-parsers.js';
-import { requirePastZxid } from '../../transfer/point-in-time-options.js';
-import { untilRegistered, type WatchRequest, workWithWatch } from './watch-job.js';
-import { runOnChanges } from './run-on-changes.js';
+import { jsonValue, escapeName, formatValue } from '../../output/format-value.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import { jsonZxid } from '../../output/result-metadata.ts';
+import type { JsonObject, Output } from '../../output/output.ts';
+import { countOf } from '../../output/stat.ts';
+import type { Style } from '../../output/style.ts';
+import { formatZxid } from '../../base/format-zxid.ts';
+import { type CommandSpec, defineCommand } from '../../framework/command.ts';
+import type { Context } from '../../framework/context.ts';
+import { integerIn, typedZxid } from '../../framework/arguments/option-parsers.ts';
+import { requirePastZxid } from '../../transfer/point-in-time-options.ts';
+import { untilRegistered, type WatchRequest, workWithWatch } from './watch-job.ts';
+import { runOnChanges } from './run-on-changes.ts';
 
 /** `watch`: the changes of a part of the tree. */
 export const watchCommand: CommandSpec = defineCommand({

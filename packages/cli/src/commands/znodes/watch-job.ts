@@ -1,9 +1,9 @@
 import { type Client, isZklError, type Watch, type WatchOptions } from '@zkl/client-sdk';
-import { escapeName } from '../../output/format-value.js';
-import { CommandError } from '../../output/explain-error.js';
-import type { Output } from '../../output/output.js';
-import { JOBS_MAX } from '../../framework/background-jobs.js';
-import type { Context } from '../../framework/context.js';
+import { escapeName } from '../../output/format-value.ts';
+import { CommandError } from '../../output/explain-error.ts';
+import type { Output } from '../../output/output.ts';
+import { JOBS_MAX } from '../../framework/background-jobs.ts';
+import type { Context } from '../../framework/context.ts';
 
 /** The parameters of a watch started from the command line. */
 export interface WatchRequest {

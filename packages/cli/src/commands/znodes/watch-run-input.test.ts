@@ -1,6 +1,6 @@
 import type { ChangeEvent, Stat, WatchStep } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { DueRuns } from './watch-run-input.js';
+import { DueRuns } from './watch-run-input.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const stat = (version: number): Stat => ({ version }) as Stat;

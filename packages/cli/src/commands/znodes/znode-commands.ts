@@ -1,19 +1,19 @@
 import type { ConditionalWriteOptions } from '@zkl/client-sdk';
-import { UsageError } from '../../output/explain-error.js';
-import { jsonValue, escapeName, formatValue } from '../../output/format-value.js';
-import { briefStat, fullStat, jsonStat } from '../../output/stat.js';
-import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
-import type { OptionValues } from '../../framework/option-values.js';
-import { answer, callOptions, timed } from '../../framework/context.js';
-import { createMode, modeOptions, ttlOption } from '../../framework/arguments/create-mode.js';
-import { refuseIgnoredInput } from '../../input/refuse-unused-stdin.js';
-import { fromFile, readData } from './data-input.js';
-import * as parsers from '../../framework/arguments/option-parsers.js';
-import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/command-session.js';
-import { requirePastZxid } from '../../transfer/point-in-time-options.js';
-import { attribution, readOptions, toReadOptions } from './register-commands.js';
-import { readTtl } from './read-ttl.js';
-import { showChanges } from './watch-commands.js';
+import { UsageError } from '../../output/explain-error.ts';
+import { jsonValue, escapeName, formatValue } from '../../output/format-value.ts';
+import { briefStat, fullStat, jsonStat } from '../../output/stat.ts';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
+import type { OptionValues } from '../../framework/option-values.ts';
+import { answer, callOptions, timed } from '../../framework/context.ts';
+import { createMode, modeOptions, ttlOption } from '../../framework/arguments/create-mode.ts';
+import { refuseIgnoredInput } from '../../input/refuse-unused-stdin.ts';
+import { fromFile, readData } from './data-input.ts';
+import * as parsers from '../../framework/arguments/option-parsers.ts';
+import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/command-session.ts';
+import { requirePastZxid } from '../../transfer/point-in-time-options.ts';
+import { attribution, readOptions, toReadOptions } from './register-commands.ts';
+import { readTtl } from './read-ttl.ts';
+import { showChanges } from './watch-commands.ts';
 
 /** The options of conditional writes. */
 export const conditionOptions = [

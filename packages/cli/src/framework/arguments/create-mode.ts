@@ -1,8 +1,8 @@
 import type { CreateOptions } from '@zkl/client-sdk';
-import { UsageError } from '../../output/explain-error.js';
-import type { OptionSpec } from '../command.js';
-import { duration } from './option-parsers.js';
-import type { OptionValues } from '../option-values.js';
+import { UsageError } from '../../output/explain-error.ts';
+import type { OptionSpec } from '../command.ts';
+import { duration } from './option-parsers.ts';
+import type { OptionValues } from '../option-values.ts';
 
 /** Its value is in milliseconds. */
 export const ttlOption = {

@@ -1,7 +1,7 @@
 import { isZklError, type NodeClientOptions } from '@zkl/client-sdk';
 import { parseEndpoints } from '@zkl/client-sdk/internal/tools';
 import { readZxidMoment } from '@zkl/server/internal/command-line';
-import { UsageError } from '../../output/explain-error.js';
+import { UsageError } from '../../output/explain-error.ts';
 
 /** Returns a parser for an integer in `min .. max`. The parser throws UsageError. */
 export function integerIn(name: string, min: number, max: number): (text: string) => number {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { splitWords } from '../../input/split-words.js';
-import { type Invocation, parseInvocation } from './parse-invocation.js';
-import { commandTable } from '../../commands/command-table.js';
+import { splitWords } from '../../input/split-words.ts';
+import { type Invocation, parseInvocation } from './parse-invocation.ts';
+import { commandTable } from '../../commands/command-table.ts';
 
 const options = { where: 'oneShot', version: '1.2.3', colors: false } as const;
 

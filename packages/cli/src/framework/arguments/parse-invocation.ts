@@ -1,11 +1,11 @@
 import { Command, CommanderError, Option } from 'commander';
-import { UsageError } from '../../output/explain-error.js';
-import { createStyle } from '../../output/style.js';
-import { ACCESS_FILES, type CredentialOptions } from '../credentials.js';
-import type { CommandSpec, OptionSpec, ValueType } from '../command.js';
-import { explain } from '../help-command.js';
-import * as parsers from './option-parsers.js';
-import { toUsageError } from './usage-hints.js';
+import { UsageError } from '../../output/explain-error.ts';
+import { createStyle } from '../../output/style.ts';
+import { ACCESS_FILES, type CredentialOptions } from '../credentials.ts';
+import type { CommandSpec, OptionSpec, ValueType } from '../command.ts';
+import { explain } from '../help-command.ts';
+import * as parsers from './option-parsers.ts';
+import { toUsageError } from './usage-hints.ts';
 
 /** A parsed command line. */
 export interface Invocation {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { commandTable } from '../../commands/command-table.js';
-import { requireDashes } from './require-double-dash.js';
+import { commandTable } from '../../commands/command-table.ts';
+import { requireDashes } from './require-double-dash.ts';
 
 const check = (line: string, variables?: NodeJS.ProcessEnv) => () =>
   requireDashes(commandTable, line.split(' '), variables);

@@ -1,7 +1,7 @@
 import { dropsDashes } from '@zkl/server/internal/command-line';
-import { UsageError } from '../../output/explain-error.js';
-import type { CommandSpec } from '../command.js';
-import { parseInvocation } from './parse-invocation.js';
+import { UsageError } from '../../output/explain-error.ts';
+import type { CommandSpec } from '../command.ts';
+import { parseInvocation } from './parse-invocation.ts';
 
 const REMEDIES = {
   PowerShell: "PowerShell drops a bare --, so write it in quotes: '--'.",

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { toSettings } from './resolve-settings.js';
+import { toSettings } from './resolve-settings.ts';
 
 it.each([
   ['a:1, b:2,', ['a:1', 'b:2']],

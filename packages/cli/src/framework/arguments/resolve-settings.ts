@@ -1,9 +1,9 @@
 import type { NodeClientOptions } from '@zkl/client-sdk';
 import { clientVariable } from '@zkl/client-sdk/internal/tools';
-import { ACCESS_FILES, resolveCredentials, type CredentialOptions } from '../credentials.js';
-import type { Flag, Settings } from '../context.js';
-import * as parsers from './option-parsers.js';
-import type { GlobalOptions } from './parse-invocation.js';
+import { ACCESS_FILES, resolveCredentials, type CredentialOptions } from '../credentials.ts';
+import type { Flag, Settings } from '../context.ts';
+import * as parsers from './option-parsers.ts';
+import type { GlobalOptions } from './parse-invocation.ts';
 
 const CLUSTER_FLAGS = [
   { key: 'endpoints', flag: '--endpoints', variable: 'ZKL_ENDPOINTS' },

@@ -1,6 +1,6 @@
 import { mayBePowerShell } from '@zkl/server/internal/command-line';
 import type { CommanderError } from 'commander';
-import { UsageError } from '../../output/explain-error.js';
+import { UsageError } from '../../output/explain-error.ts';
 
 /**
  * Converts an error of commander, which itself suggests similar commands and options.

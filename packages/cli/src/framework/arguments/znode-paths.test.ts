@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { commandTable } from '../../commands/command-table.js';
-import { argumentType, joinPath } from './znode-paths.js';
+import { commandTable } from '../../commands/command-table.ts';
+import { argumentType, joinPath } from './znode-paths.ts';
 
 test.each([
   ['/a/b', 'c', '/a/b/c'],

@@ -1,7 +1,7 @@
 import { Option } from 'commander';
-import { UsageError } from '../../output/explain-error.js';
-import type { CommandSpec, ValueType } from '../command.js';
-import type { Context } from '../context.js';
+import { UsageError } from '../../output/explain-error.ts';
+import type { CommandSpec, ValueType } from '../command.ts';
+import type { Context } from '../context.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 

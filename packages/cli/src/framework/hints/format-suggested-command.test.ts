@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { shellQuote } from '@zkl/console/internal';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Connection, type Context } from '../context.js';
-import { toSettings } from '../arguments/resolve-settings.js';
-import { commandLine, spellCommand, spellForScripts, spellHint, withoutSpelling } from './format-suggested-command.js';
+import { Connection, type Context } from '../context.ts';
+import { toSettings } from '../arguments/resolve-settings.ts';
+import { commandLine, spellCommand, spellForScripts, spellHint, withoutSpelling } from './format-suggested-command.ts';
 
 const settings = toSettings({ endpoints: 'zkl://a:1/shop?stream=false' }, { ZKL_CA_FILE: 'ca.pem' });
 const context = { connection: new Connection(settings) } as Context;

@@ -7,10 +7,10 @@ import {
   rewriteCommandHint,
   rewriteScriptHint,
 } from '@zkl/server/internal/command-line';
-import { CLUSTER_FOLDER } from '../../local-cluster/state/cluster-file.js';
-import { ACCESS_FILES } from '../credentials.js';
-import type { Context, Flag, Settings } from '../context.js';
-import { forPowerShell } from './powershell-quoting.js';
+import { CLUSTER_FOLDER } from '../../local-cluster/state/cluster-file.ts';
+import { ACCESS_FILES } from '../credentials.ts';
+import type { Context, Flag, Settings } from '../context.ts';
+import { forPowerShell } from './powershell-quoting.ts';
 
 /** A command that connects to servers, or manages a local cluster. */
 const OF_A_CLUSTER = /^`zkl (?!help\b|cert )/;

@@ -1,6 +1,6 @@
 import type { Transaction } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { readArguments, readLines, type TransactionLine } from './parse-transaction.js';
+import { readArguments, readLines, type TransactionLine } from './parse-transaction.ts';
 
 /** What the lines tell the builder, call by call. */
 function told(lines: readonly TransactionLine[]): unknown[][] {

@@ -1,12 +1,12 @@
 import type { Condition, Relation, Transaction } from '@zkl/client-sdk';
 import type { Deletion } from '@zkl/client-sdk/internal/tools';
-import { refuseUnquotedJson, splitWords } from '../../input/split-words.js';
-import { UsageError } from '../../output/explain-error.js';
-import type { ValueType } from '../command.js';
-import { createMode, ttlOption } from '../arguments/create-mode.js';
-import { integerIn, zxid } from '../arguments/option-parsers.js';
-import type { PathUse } from '../arguments/znode-paths.js';
-import { readStatement, type Statement, type StatementOptions } from './statement.js';
+import { refuseUnquotedJson, splitWords } from '../../input/split-words.ts';
+import { UsageError } from '../../output/explain-error.ts';
+import type { ValueType } from '../command.ts';
+import { createMode, ttlOption } from '../arguments/create-mode.ts';
+import { integerIn, zxid } from '../arguments/option-parsers.ts';
+import type { PathUse } from '../arguments/znode-paths.ts';
+import { readStatement, type Statement, type StatementOptions } from './statement.ts';
 
 /** One validated statement. `tell` adds it to a transaction builder. */
 export interface TransactionLine {

@@ -1,4 +1,4 @@
-import { UsageError } from '../../output/explain-error.js';
+import { UsageError } from '../../output/explain-error.ts';
 
 /** The options that a statement accepts, by long flag, and whether each takes a value. */
 export type StatementOptions = Readonly<Record<string, { readonly takesValue: boolean }>>;

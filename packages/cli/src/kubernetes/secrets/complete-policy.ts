@@ -1,8 +1,8 @@
 import type { z } from 'zod';
-import { CommandError } from '../../output/explain-error.js';
-import { hashToken } from '../../secrets/new-token.js';
-import type * as Schemas from './api-response-schemas.js';
-import { fromBase64, type SecretData } from './secrets-api.js';
+import { CommandError } from '../../output/explain-error.ts';
+import { hashToken } from '../../secrets/new-token.ts';
+import type * as Schemas from './api-response-schemas.ts';
+import { fromBase64, type SecretData } from './secrets-api.ts';
 
 /**
  * Adds the callers ops and backup to a user's policy, and validates the result as a server would.
@@ -37,7 +37,7 @@ export async function completePolicy(
 }
 
 async function readRules(json: string): Promise<z.infer<typeof Schemas.rulesSchema>> {
-  const { rulesSchema } = await import('./api-response-schemas.js');
+  const { rulesSchema } = await import('./api-response-schemas.ts');
   try {
     return rulesSchema.parse(JSON.parse(json));
   } catch {

@@ -3,9 +3,9 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
 import { describeCertificates } from '@zkl/server/internal/certificates';
-import { CommandError } from '../../output/explain-error.js';
-import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.js';
-import type { SecretData } from './secrets-api.js';
+import { CommandError } from '../../output/explain-error.ts';
+import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.ts';
+import type { SecretData } from './secrets-api.ts';
 
 /** The keys that both Secrets have, and that are never replaced. */
 export const CREDENTIAL_KEYS = ['ca.pem', 'peer.secret', 'ops.token', 'backup.token'];

@@ -5,12 +5,12 @@
  * conditional, and after a failed request the run starts over.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { CommandError, EXIT_FAILED, EXIT_UNKNOWN, NO_EFFECT, UsageError } from '../../output/explain-error.js';
-import { begunConfigMapOf } from '../record-bootstrap-done.js';
-import type { KubernetesApi } from '../kubernetes-api.js';
-import { completePolicy } from './complete-policy.js';
-import { CREDENTIAL_KEYS, newAuthority, renewIfDue } from './issue-credentials.js';
-import { NotAdmitted, RequestFailed, SecretsApi, toBase64, type SecretData, type StoredObject } from './secrets-api.js';
+import { CommandError, EXIT_FAILED, EXIT_UNKNOWN, NO_EFFECT, UsageError } from '../../output/explain-error.ts';
+import { begunConfigMapOf } from '../record-bootstrap-done.ts';
+import type { KubernetesApi } from '../kubernetes-api.ts';
+import { completePolicy } from './complete-policy.ts';
+import { CREDENTIAL_KEYS, newAuthority, renewIfDue } from './issue-credentials.ts';
+import { NotAdmitted, RequestFailed, SecretsApi, toBase64, type SecretData, type StoredObject } from './secrets-api.ts';
 
 const ATTEMPTS_MAX = 10;
 /** The last attempt must end before the Job's deadline, at which Kubernetes deletes its log. */

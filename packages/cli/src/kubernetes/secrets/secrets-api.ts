@@ -3,8 +3,8 @@
  * reason of an admission rule.
  */
 import type { z } from 'zod';
-import { fetchText, refusalReasonIn, type KubernetesApi } from '../kubernetes-api.js';
-import type * as Schemas from './api-response-schemas.js';
+import { fetchText, refusalReasonIn, type KubernetesApi } from '../kubernetes-api.ts';
+import type * as Schemas from './api-response-schemas.ts';
 
 /** A Secret or a ConfigMap. It keeps unknown fields, because an update replaces all fields. */
 export type StoredObject = z.infer<typeof Schemas.objectSchema>;
@@ -51,13 +51,13 @@ export class SecretsApi {
   }
 
   async read(resource: 'secrets' | 'configmaps', name: string): Promise<StoredObject | undefined> {
-    const { objectSchema } = await import('./api-response-schemas.js');
+    const { objectSchema } = await import('./api-response-schemas.ts');
     return this.#get(`${this.#prefix}/${resource}/${name}`, objectSchema);
   }
 
   /** Reads what a server needs to verify the tokens of service accounts. */
   async readSigningKeys(): Promise<SecretData> {
-    const { keySetSchema, discoverySchema } = await import('./api-response-schemas.js');
+    const { keySetSchema, discoverySchema } = await import('./api-response-schemas.ts');
     const keySet = await this.#get('/openid/v1/jwks', keySetSchema);
     const discovery = await this.#get('/.well-known/openid-configuration', discoverySchema);
     if (!keySet || !discovery) throw new RequestFailed('the Kubernetes API does not publish its signing keys');

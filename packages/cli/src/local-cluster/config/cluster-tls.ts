@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { CertificateError, ensureAuthority, ensureCertificate } from '@zkl/server/internal/certificates';
-import type { ClusterFile } from '../state/cluster-file.js';
-import { ClusterError } from '../errors.js';
+import type { ClusterFile } from '../state/cluster-file.ts';
+import { ClusterError } from '../errors.ts';
 
 /**
  * The files that a client of a local cluster needs: the CA, and the certificate and key of `ops`.

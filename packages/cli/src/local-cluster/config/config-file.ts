@@ -1,9 +1,9 @@
 /** The configuration file that all servers of a local cluster share. */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { decodeText } from '../../base/decode-text.js';
-import type { ClusterFile } from '../state/cluster-file.js';
-import { ClusterError } from '../errors.js';
+import { decodeText } from '../../base/decode-text.ts';
+import type { ClusterFile } from '../state/cluster-file.ts';
+import { ClusterError } from '../errors.ts';
 
 /**
  * Drops the remembered file, on Windows too. An empty path does not, because an unset variable in a

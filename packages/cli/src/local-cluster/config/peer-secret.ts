@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { replaceFile } from '../../base/replace-file.js';
-import type { ClusterFile } from '../state/cluster-file.js';
-import { readConfigText } from './config-file.js';
+import { replaceFile } from '../../base/replace-file.ts';
+import type { ClusterFile } from '../state/cluster-file.ts';
+import { readConfigText } from './config-file.ts';
 
 /** Relative to the cluster directory: for a cluster without TLS, and for one with it. */
 export const SECRET_FILES = ['peer.secret', 'tls/peer.secret'] as const;

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { DEVELOPMENT_VARIABLE } from '@zkl/server/internal/command-line';
-import type { ClusterFile, ClusterFileMember } from '../state/cluster-file.js';
-import { tlsArgs } from '../config/cluster-tls.js';
+import type { ClusterFile, ClusterFileMember } from '../state/cluster-file.ts';
+import { tlsArgs } from '../config/cluster-tls.ts';
 
 /** One server of a local cluster, as recorded in the cluster file. */
 export interface ClusterMember {

@@ -1,6 +1,6 @@
 import type { ClusterMembers } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { preferLeadersList } from './leader-member-list.js';
+import { preferLeadersList } from './leader-member-list.ts';
 
 test.each([
   [[3, 3, 3], 3],

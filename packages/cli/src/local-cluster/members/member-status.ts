@@ -1,7 +1,7 @@
 import type { Client, ClusterMembers, ServerStatus } from '@zkl/client-sdk';
-import type { ClusterFileMember } from '../state/cluster-file.js';
-import { addressOf } from './cluster-member-args.js';
-import { isRunning } from '../process/process-identity.js';
+import type { ClusterFileMember } from '../state/cluster-file.ts';
+import { addressOf } from './cluster-member-args.ts';
+import { isRunning } from '../process/process-identity.ts';
 
 /** The state of one server's process, and the status that the server reports. */
 export interface MemberStatus {

@@ -1,7 +1,7 @@
 import { type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { identifySelf, isRunning, parseLinuxStat, signalProcess, spawnIdentified } from './process-identity.js';
+import { identifySelf, isRunning, parseLinuxStat, signalProcess, spawnIdentified } from './process-identity.ts';
 
 const children: ChildProcess[] = [];
 afterEach(() => {

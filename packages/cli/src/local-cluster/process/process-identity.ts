@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { closeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { holdsMarker, openMarker, type Marker } from './windows-process-marker.js';
+import { holdsMarker, openMarker, type Marker } from './windows-process-marker.ts';
 
 const run = promisify(execFile);
 

@@ -2,8 +2,8 @@ import { appendFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { describeExit, sizeOf } from '../startup-errors.js';
-import { followLog, parseLogLine, readLogTail } from './server-log.js';
+import { describeExit, sizeOf } from '../startup-errors.ts';
+import { followLog, parseLogLine, readLogTail } from './server-log.ts';
 
 let folder: string;
 let path: string;

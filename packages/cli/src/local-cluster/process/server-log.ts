@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import { orElse } from '../../base/or-else.js';
-import { unlessAborted } from '../wait-until.js';
+import { orElse } from '../../base/or-else.ts';
+import { unlessAborted } from '../wait-until.ts';
 
 /** One line of a server's log. */
 export interface LogLine {

@@ -8,8 +8,8 @@ import {
   findClusterFolder,
   readClusterFile,
   writeClusterFile,
-} from './cluster-file.js';
-import { newMembers } from '../members/cluster-member-args.js';
+} from './cluster-file.ts';
+import { newMembers } from '../members/cluster-member-args.ts';
 
 let folder: string;
 beforeEach(async () => {

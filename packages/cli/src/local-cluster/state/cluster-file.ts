@@ -1,9 +1,9 @@
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { replaceFile } from '../../base/replace-file.js';
-import { decodeText } from '../../base/decode-text.js';
-import { ClusterError } from '../errors.js';
-import { checkCluster, type checkMember } from './cluster-schema.js';
+import { replaceFile } from '../../base/replace-file.ts';
+import { decodeText } from '../../base/decode-text.ts';
+import { ClusterError } from '../errors.ts';
+import { checkCluster, type checkMember } from './cluster-schema.ts';
 
 /** The default directory of a local cluster, and the name of the file that describes it. */
 export const CLUSTER_FOLDER = '.zkl';

@@ -3,8 +3,8 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { withClusterLock } from './cluster-lock.js';
-import { identifySelf } from '../process/process-identity.js';
+import { withClusterLock } from './cluster-lock.ts';
+import { identifySelf } from '../process/process-identity.ts';
 
 let folder: string;
 beforeEach(async () => {

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { link, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { orElse } from '../../base/or-else.js';
-import { ClusterError } from '../errors.js';
-import { identifySelf, isRunning, type ProcessIdentity } from '../process/process-identity.js';
-import { isUnmetInTime, waitUntil } from '../wait-until.js';
+import { orElse } from '../../base/or-else.ts';
+import { ClusterError } from '../errors.ts';
+import { identifySelf, isRunning, type ProcessIdentity } from '../process/process-identity.ts';
+import { isUnmetInTime, waitUntil } from '../wait-until.ts';
 
 const LOCK_FILE = 'cluster.lock';
 const WAIT_MS = 10_000;

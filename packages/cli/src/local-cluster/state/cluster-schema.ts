@@ -2,7 +2,7 @@
  * The content of `cluster.json`. It is checked without zod, because every command on a local
  * cluster reads this file, and loading zod would take a fifth of such a command's time.
  */
-import { CLUSTER_SIZE_MAX } from '../cluster-size.js';
+import { CLUSTER_SIZE_MAX } from '../cluster-size.ts';
 
 /** Returns the value, or throws an error that names `place`, its path in the file. */
 type Check<T> = (value: unknown, place: string) => T;

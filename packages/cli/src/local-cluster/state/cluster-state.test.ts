@@ -2,10 +2,10 @@ import { cp, mkdir, mkdtemp, readFile, realpath, rename, rm, symlink, writeFile 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { CLUSTER_FILE, type ClusterFile } from './cluster-file.js';
-import { ClusterState, runningMembers } from './cluster-state.js';
-import { newMembers } from '../members/cluster-member-args.js';
-import { identifySelf } from '../process/process-identity.js';
+import { CLUSTER_FILE, type ClusterFile } from './cluster-file.ts';
+import { ClusterState, runningMembers } from './cluster-state.ts';
+import { newMembers } from '../members/cluster-member-args.ts';
+import { identifySelf } from '../process/process-identity.ts';
 
 let parent: string;
 let original: string;

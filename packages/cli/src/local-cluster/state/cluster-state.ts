@@ -1,11 +1,11 @@
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { readClusterFile, writeClusterFile, type ClusterFile, type ClusterFileMember } from './cluster-file.js';
-import { withClusterLock } from './cluster-lock.js';
-import { ClusterError } from '../errors.js';
-import { identifyDirectory, isSameDirectory } from './directory-identity.js';
-import { addGitIgnore } from './git-ignore.js';
-import { isRunning } from '../process/process-identity.js';
+import { readClusterFile, writeClusterFile, type ClusterFile, type ClusterFileMember } from './cluster-file.ts';
+import { withClusterLock } from './cluster-lock.ts';
+import { ClusterError } from '../errors.ts';
+import { identifyDirectory, isSameDirectory } from './directory-identity.ts';
+import { addGitIgnore } from './git-ignore.ts';
+import { isRunning } from '../process/process-identity.ts';
 
 /** The original cluster that a directory was copied from, according to its cluster file. */
 export interface Origin {

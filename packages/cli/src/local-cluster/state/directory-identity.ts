@@ -1,6 +1,6 @@
 import { realpath, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { checkFolderIdentity } from './cluster-schema.js';
+import type { checkFolderIdentity } from './cluster-schema.ts';
 
 /**
  * Identifies the directory in which a cluster was started. The device and inode survive a move, but

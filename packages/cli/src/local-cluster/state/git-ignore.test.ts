@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { addGitIgnore, removeGitIgnore } from './git-ignore.js';
+import { addGitIgnore, removeGitIgnore } from './git-ignore.ts';
 
 async function directoryWith(name: string, files: readonly string[]): Promise<string> {
   const parent = await mkdtemp(join(tmpdir(), 'zkl-ignore-'));

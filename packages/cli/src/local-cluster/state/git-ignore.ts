@@ -1,7 +1,7 @@
 /** Keeps the data and secrets of a local cluster out of the git repository that contains it. */
 import { readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
-import { CLUSTER_FILE } from './cluster-file.js';
+import { CLUSTER_FILE } from './cluster-file.ts';
 
 const FILE = '.gitignore';
 const TEXT = '# The data and secrets of a local zkl cluster.\n*\n';

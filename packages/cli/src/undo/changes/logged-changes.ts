@@ -1,11 +1,11 @@
 /** Lists the changes of a subtree from the log in a directory, as the servers do from memory. */
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import type { ChangeVisitor, Moment } from '@zkl/server/backup';
-import { counterOf, epochOf } from '../../base/format-zxid.js';
-import type { Context } from '../../framework/context.js';
-import { isBelow, toAbsolute, toRelative } from '../../transfer/subtree-entry.js';
-import { toBigint } from '../../transfer/point-in-time-options.js';
-import { pathInBackup, readerOf } from '../../transfer/read-backup.js';
+import { counterOf, epochOf } from '../../base/format-zxid.ts';
+import type { Context } from '../../framework/context.ts';
+import { isBelow, toAbsolute, toRelative } from '../../transfer/subtree-entry.ts';
+import { toBigint } from '../../transfer/point-in-time-options.ts';
+import { pathInBackup, readerOf } from '../../transfer/read-backup.ts';
 
 type ChangeView = Parameters<ChangeVisitor['onChange']>[0];
 

@@ -1,11 +1,11 @@
 import { type Client } from '@zkl/client-sdk';
 import { type ChangeListing, isJobChild, listChanges } from '@zkl/client-sdk/internal/tools';
-import { callOptions, type Context } from '../../framework/context.js';
-import { type Entry, nameOf, parentOf, toAbsolute } from '../../transfer/subtree-entry.js';
-import type { Snapshot } from '../../transfer/read-live-subtree.js';
-import { type Line, linesOf } from './show-last-changes.js';
-import type { LoggedChanges } from './logged-changes.js';
-import { ZnodeChanges } from './znode-changes.js';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { type Entry, nameOf, parentOf, toAbsolute } from '../../transfer/subtree-entry.ts';
+import type { Snapshot } from '../../transfer/read-live-subtree.ts';
+import { type Line, linesOf } from './show-last-changes.ts';
+import type { LoggedChanges } from './logged-changes.ts';
+import { ZnodeChanges } from './znode-changes.ts';
 
 /** The changes that led to the present state of a subtree, as far as the servers remember them. */
 export class RecentChanges {

@@ -1,7 +1,7 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { expect, test } from 'vitest';
-import { lastChangesOf, linesOf, selectionOf } from './show-last-changes.js';
-import type { ZnodeChanges } from './znode-changes.js';
+import { lastChangesOf, linesOf, selectionOf } from './show-last-changes.ts';
+import type { ZnodeChanges } from './znode-changes.ts';
 
 const znodes = { isRoutine: ({ path }: PastChange) => path === '/app/lock' } as ZnodeChanges;
 

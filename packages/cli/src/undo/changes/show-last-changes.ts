@@ -3,13 +3,13 @@
  * list: it says which writes it has, and nothing is taken back unless the user names it.
  */
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
-import { hexZxid } from '../../base/format-zxid.js';
-import type { Context } from '../../framework/context.js';
-import { escapeName } from '../../output/format-value.js';
-import type { JsonObject } from '../../output/output.js';
-import { countOf } from '../../output/stat.js';
-import { optionsOf, type Selection } from '../selected-writes.js';
-import { writesOf, type ZnodeChanges } from './znode-changes.js';
+import { hexZxid } from '../../base/format-zxid.ts';
+import type { Context } from '../../framework/context.ts';
+import { escapeName } from '../../output/format-value.ts';
+import type { JsonObject } from '../../output/output.ts';
+import { countOf } from '../../output/stat.ts';
+import { optionsOf, type Selection } from '../selected-writes.ts';
+import { writesOf, type ZnodeChanges } from './znode-changes.ts';
 
 /** One client's successive writes of one kind, without a pause. */
 export interface Line {

@@ -1,7 +1,7 @@
 import type { PastChange } from '@zkl/client-sdk/internal/tools';
 import { expect, test, vi } from 'vitest';
-import type { Snapshot } from '../../transfer/read-live-subtree.js';
-import { ZnodeChanges } from './znode-changes.js';
+import type { Snapshot } from '../../transfer/read-live-subtree.ts';
+import { ZnodeChanges } from './znode-changes.ts';
 
 test("listing an application's own changes builds no index of them", () => {
   const values = Array.from({ length: 21 }, (_, i) => Buffer.from(`value ${i}`));

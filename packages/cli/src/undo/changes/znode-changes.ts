@@ -1,8 +1,8 @@
 import type { Attribution, PastChange, ZnodeValue, ZnodeChange } from '@zkl/client-sdk/internal/tools';
-import { type Entry, isBelow, parentOf, toAbsolute, toRelative } from '../../transfer/subtree-entry.js';
-import type { Snapshot } from '../../transfer/read-live-subtree.js';
-import { attributionOf, type Change, isSameValue } from '../rules/decide-znode-state.js';
-import { RecipeZnodes } from '../rules/recipe-znodes.js';
+import { type Entry, isBelow, parentOf, toAbsolute, toRelative } from '../../transfer/subtree-entry.ts';
+import type { Snapshot } from '../../transfer/read-live-subtree.ts';
+import { attributionOf, type Change, isSameValue } from '../rules/decide-znode-state.ts';
+import { RecipeZnodes } from '../rules/recipe-znodes.ts';
 
 /** The listed changes of a subtree by znode, each with its result and its attribution. */
 export class ZnodeChanges {

@@ -1,12 +1,12 @@
 /** The last lines before the question, which may be all that a tired person reads. */
 import { isZklError } from '@zkl/client-sdk';
-import { formatZxid } from '../../base/format-zxid.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { escapeName } from '../../output/format-value.js';
-import { countOf } from '../../output/stat.js';
-import type { RecentChanges } from '../changes/recent-changes.js';
-import { isSelected } from '../selected-writes.js';
-import type { EarlierTree } from './target-tree.js';
+import { formatZxid } from '../../base/format-zxid.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { escapeName } from '../../output/format-value.ts';
+import { countOf } from '../../output/stat.ts';
+import type { RecentChanges } from '../changes/recent-changes.ts';
+import { isSelected } from '../selected-writes.ts';
+import type { EarlierTree } from './target-tree.ts';
 
 /** The cluster that `undo` writes to. */
 export interface ClusterName {

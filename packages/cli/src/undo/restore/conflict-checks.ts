@@ -3,16 +3,16 @@
  * subtree. These checks plan the undo again, and compare the writes that it then needs.
  */
 import type { ChangeListing } from '@zkl/client-sdk/internal/tools';
-import type { Context } from '../../framework/context.js';
-import { forEachItem, toAbsolute } from '../../transfer/subtree-entry.js';
-import { isWrite, plan, type Step } from '../../transfer/plan-changes.js';
-import { readSubtree } from '../../transfer/read-source.js';
-import { changed } from '../../transfer/write-changes.js';
-import type { LoggedChanges } from '../changes/logged-changes.js';
-import { RecentChanges } from '../changes/recent-changes.js';
-import { requireChanges } from '../selected-writes.js';
-import { type EarlierTree, targetOf } from './target-tree.js';
-import { undoSteps } from './undo-steps.js';
+import type { Context } from '../../framework/context.ts';
+import { forEachItem, toAbsolute } from '../../transfer/subtree-entry.ts';
+import { isWrite, plan, type Step } from '../../transfer/plan-changes.ts';
+import { readSubtree } from '../../transfer/read-source.ts';
+import { changed } from '../../transfer/write-changes.ts';
+import type { LoggedChanges } from '../changes/logged-changes.ts';
+import { RecentChanges } from '../changes/recent-changes.ts';
+import { requireChanges } from '../selected-writes.ts';
+import { type EarlierTree, targetOf } from './target-tree.ts';
+import { undoSteps } from './undo-steps.ts';
 
 /** Locks raise the counters of their parents, which is no change of the data. */
 const isChange = (step: Step): boolean => isWrite(step) && step.kind !== 'advance';

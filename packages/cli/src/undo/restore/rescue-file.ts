@@ -2,16 +2,16 @@ import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { replaceFile } from '../../base/replace-file.js';
-import type { Context } from '../../framework/context.js';
-import { commandLine } from '../../framework/hints/format-suggested-command.js';
-import type { Entry } from '../../transfer/subtree-entry.js';
-import { refused } from '../../transfer/errors.js';
-import { isWrite, type Step } from '../../transfer/plan-changes.js';
-import { inChunks } from '../../transfer/print-progress.js';
-import { OPERATIONS_MAX } from '../../transfer/write-changes.js';
-import { exportText } from '../../transfer/write-export.js';
-import type { RecipeZnodes } from '../rules/recipe-znodes.js';
+import { replaceFile } from '../../base/replace-file.ts';
+import type { Context } from '../../framework/context.ts';
+import { commandLine } from '../../framework/hints/format-suggested-command.ts';
+import type { Entry } from '../../transfer/subtree-entry.ts';
+import { refused } from '../../transfer/errors.ts';
+import { isWrite, type Step } from '../../transfer/plan-changes.ts';
+import { inChunks } from '../../transfer/print-progress.ts';
+import { OPERATIONS_MAX } from '../../transfer/write-changes.ts';
+import { exportText } from '../../transfer/write-export.ts';
+import type { RecipeZnodes } from '../rules/recipe-znodes.ts';
 
 /** Above every zxid. */
 const TOKEN_MAX = 2n ** 63n - 1n;

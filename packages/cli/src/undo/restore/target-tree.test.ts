@@ -1,10 +1,10 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal/tools';
 import { describe, expect, test } from 'vitest';
-import { comparePaths, type Entry, isBelow, parentOf } from '../../transfer/subtree-entry.js';
-import type { Snapshot } from '../../transfer/read-live-subtree.js';
-import { targetOf } from './target-tree.js';
-import { undoSteps } from './undo-steps.js';
-import { ZnodeChanges } from '../changes/znode-changes.js';
+import { comparePaths, type Entry, isBelow, parentOf } from '../../transfer/subtree-entry.ts';
+import type { Snapshot } from '../../transfer/read-live-subtree.ts';
+import { targetOf } from './target-tree.ts';
+import { undoSteps } from './undo-steps.ts';
+import { ZnodeChanges } from '../changes/znode-changes.ts';
 
 const FIRST_ZXID = 2n ** 32n + 100n;
 /** Fencing tokens of the cluster, in ascending order. */

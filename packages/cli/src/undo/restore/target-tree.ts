@@ -8,23 +8,23 @@ import {
   toAbsolute,
   toRelative,
   type Tree,
-} from '../../transfer/subtree-entry.js';
-import { pairs } from '../../transfer/plan-changes.js';
-import { findSkippedSequences } from '../../transfer/sequence-counters.js';
-import type { Snapshot } from '../../transfer/read-live-subtree.js';
-import { type Spool, spooled } from '../../transfer/sorted-spool.js';
+} from '../../transfer/subtree-entry.ts';
+import { pairs } from '../../transfer/plan-changes.ts';
+import { findSkippedSequences } from '../../transfer/sequence-counters.ts';
+import type { Snapshot } from '../../transfer/read-live-subtree.ts';
+import { type Spool, spooled } from '../../transfer/sorted-spool.ts';
 import {
   type Change,
   type DecisionContext,
   decide,
   type Decision,
   type Versions,
-} from '../rules/decide-znode-state.js';
-import type { RecentChanges } from '../changes/recent-changes.js';
-import { type Remark, ZnodeWarnings } from '../rules/znode-warnings.js';
-import { revert, type Reverted } from '../rules/revert-writes.js';
-import type { Selection } from '../selected-writes.js';
-import type { ZnodeChanges } from '../changes/znode-changes.js';
+} from '../rules/decide-znode-state.ts';
+import type { RecentChanges } from '../changes/recent-changes.ts';
+import { type Remark, ZnodeWarnings } from '../rules/znode-warnings.ts';
+import { revert, type Reverted } from '../rules/revert-writes.ts';
+import type { Selection } from '../selected-writes.ts';
+import type { ZnodeChanges } from '../changes/znode-changes.ts';
 
 /** The state that `undo` goes back to. */
 export interface EarlierTree {

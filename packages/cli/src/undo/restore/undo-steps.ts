@@ -1,9 +1,9 @@
-import { parentOf } from '../../transfer/subtree-entry.js';
-import { plan, type Step } from '../../transfer/plan-changes.js';
-import { withSequences } from '../../transfer/sequence-counters.js';
-import type { Snapshot } from '../../transfer/read-live-subtree.js';
-import type { RecipeZnodes } from '../rules/recipe-znodes.js';
-import type { Target } from './target-tree.js';
+import { parentOf } from '../../transfer/subtree-entry.ts';
+import { plan, type Step } from '../../transfer/plan-changes.ts';
+import { withSequences } from '../../transfer/sequence-counters.ts';
+import type { Snapshot } from '../../transfer/read-live-subtree.ts';
+import type { RecipeZnodes } from '../rules/recipe-znodes.ts';
+import type { Target } from './target-tree.ts';
 
 /** A job has one pause and a few past ones. More must not exceed a transaction. */
 const GUARDS_MAX = 100;

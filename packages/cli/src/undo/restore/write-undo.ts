@@ -1,20 +1,20 @@
 import { listChanges } from '@zkl/client-sdk/internal/tools';
-import { hexZxid } from '../../base/format-zxid.js';
-import { commandLine } from '../../framework/hints/format-suggested-command.js';
-import { canConfirm, confirm } from '../../framework/confirm.js';
-import { callOptions, type Context } from '../../framework/context.js';
-import { CommandError, EXIT_UNKNOWN } from '../../output/explain-error.js';
-import { runPlan } from '../../transfer/run-plan.js';
-import type { Snapshot } from '../../transfer/read-live-subtree.js';
-import type { TransferOptions } from '../../transfer/transfer-options.js';
-import { lastChangesOf } from '../changes/show-last-changes.js';
-import type { LoggedChanges } from '../changes/logged-changes.js';
-import type { RecentChanges } from '../changes/recent-changes.js';
-import { requireRestored, requireSameWrites } from './conflict-checks.js';
-import { RescueFile } from './rescue-file.js';
-import { type Selection, undoHint } from '../selected-writes.js';
-import type { EarlierTree, Target } from './target-tree.js';
-import { undoSteps } from './undo-steps.js';
+import { hexZxid } from '../../base/format-zxid.ts';
+import { commandLine } from '../../framework/hints/format-suggested-command.ts';
+import { canConfirm, confirm } from '../../framework/confirm.ts';
+import { callOptions, type Context } from '../../framework/context.ts';
+import { CommandError, EXIT_UNKNOWN } from '../../output/explain-error.ts';
+import { runPlan } from '../../transfer/run-plan.ts';
+import type { Snapshot } from '../../transfer/read-live-subtree.ts';
+import type { TransferOptions } from '../../transfer/transfer-options.ts';
+import { lastChangesOf } from '../changes/show-last-changes.ts';
+import type { LoggedChanges } from '../changes/logged-changes.ts';
+import type { RecentChanges } from '../changes/recent-changes.ts';
+import { requireRestored, requireSameWrites } from './conflict-checks.ts';
+import { RescueFile } from './rescue-file.ts';
+import { type Selection, undoHint } from '../selected-writes.ts';
+import type { EarlierTree, Target } from './target-tree.ts';
+import { undoSteps } from './undo-steps.ts';
 
 /** An `undo` that has been decided. */
 export interface Undo {

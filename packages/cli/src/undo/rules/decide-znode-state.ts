@@ -12,8 +12,8 @@ import {
   type ZnodeValue,
   type ZnodeChange,
 } from '@zkl/client-sdk/internal/tools';
-import type { Entry } from '../../transfer/subtree-entry.js';
-import type { Remark } from './znode-warnings.js';
+import type { Entry } from '../../transfer/subtree-entry.ts';
+import type { Remark } from './znode-warnings.ts';
 
 /** A change that the servers remember. */
 export interface Change extends ZnodeChange {

@@ -1,6 +1,6 @@
 import { isBareContainer, type KeepLatest, type UndoPolicy } from '@zkl/client-sdk/internal/tools';
-import { type Entry, parentOf } from '../../transfer/subtree-entry.js';
-import { RECIPES } from '../../transfer/protect-recipe-znodes.js';
+import { type Entry, parentOf } from '../../transfer/subtree-entry.ts';
+import { RECIPES } from '../../transfer/protect-recipe-znodes.ts';
 
 const SUFFIX = /\d{10}$/;
 

@@ -1,8 +1,8 @@
 /** `undo --to` and `--by`: takes back some writes, and leaves all others. */
 import { isBareContainer, type UndoPolicy } from '@zkl/client-sdk/internal/tools';
-import { type Entry, isSameData } from '../../transfer/subtree-entry.js';
-import { type Change, type DecisionContext, decide, type Decision, type Versions } from './decide-znode-state.js';
-import { isSelected, type Selection } from '../selected-writes.js';
+import { type Entry, isSameData } from '../../transfer/subtree-entry.ts';
+import { type Change, type DecisionContext, decide, type Decision, type Versions } from './decide-znode-state.ts';
+import { isSelected, type Selection } from '../selected-writes.ts';
 
 /** What happens to one znode, and from which of its versions that follows. */
 export interface Reverted {

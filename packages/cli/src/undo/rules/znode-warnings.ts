@@ -1,5 +1,5 @@
 /** What `undo` tells about the znodes that do not simply go back. */
-import { Examples } from '../../transfer/print-progress.js';
+import { Examples } from '../../transfer/print-progress.ts';
 
 /** With one of these, the result may be incomplete or wrong, and the exit code is 4. */
 const LOSSES = {

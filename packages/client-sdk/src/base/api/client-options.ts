@@ -1,4 +1,4 @@
-import type { Credentials } from './credentials.js';
+import type { Credentials } from './credentials.ts';
 
 /** The fields of a log line. */
 export interface ClientLogFields {

@@ -1,5 +1,5 @@
-import type { SecurityStatus } from './credentials.js';
-import type { ZklError } from './zkl-error.js';
+import type { SecurityStatus } from './credentials.ts';
+import type { ZklError } from './zkl-error.ts';
 
 /** A server's role in the cluster. `looking` means that it is taking part in an election. */
 export type ServerRole = 'looking' | 'following' | 'leading' | 'unknown';

@@ -1,4 +1,4 @@
-import type { Stat } from './results.js';
+import type { Stat } from './results.ts';
 
 /** Options of {@link Calls.mirror}. */
 export interface MirrorOptions {

@@ -1,6 +1,6 @@
-import type { ChildrenOptions } from './call-options.js';
-import type { ChildrenPage, GetResult, ReadResult, Stat } from './results.js';
-import type { ZklError } from './zkl-error.js';
+import type { ChildrenOptions } from './call-options.ts';
+import type { ChildrenPage, GetResult, ReadResult, Stat } from './results.ts';
+import type { ZklError } from './zkl-error.ts';
 
 /** One read of a multi-read. Set exactly one of `get`, `exists` and `children`. */
 export type MultiReadItem =

@@ -1,7 +1,7 @@
-import type { CallOptions } from './call-options.js';
-import type { DataInput } from './call-options.js';
-import type { CreateModeOptions } from './call-options.js';
-import type { Stat, WriteResult } from './results.js';
+import type { CallOptions } from './call-options.ts';
+import type { DataInput } from './call-options.ts';
+import type { CreateModeOptions } from './call-options.ts';
+import type { Stat, WriteResult } from './results.ts';
 import type { ErrorCode } from '@zkl/wire';
 
 /** Options of a create within a transaction. */

@@ -1,5 +1,5 @@
 import type { ChangeType, WatchScope } from '@zkl/wire';
-import type { Stat } from './results.js';
+import type { Stat } from './results.ts';
 
 /** Options of {@link Calls.watch}. */
 export interface WatchOptions {

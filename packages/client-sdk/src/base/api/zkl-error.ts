@@ -1,4 +1,4 @@
-import type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './error-code.js';
+import type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './error-code.ts';
 
 /**
  * Marks a ZklError. A registered symbol is shared by all copies of this package in a process (ESM

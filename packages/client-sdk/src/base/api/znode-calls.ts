@@ -6,10 +6,10 @@ import type {
   DataInput,
   PutOptions,
   ReadCallOptions,
-} from './call-options.js';
-import type { GetOptions, HistoryOptions, ZnodeHistory } from './znode-history.js';
-import type { Mirror, MirrorOptions } from './mirror.js';
-import type { MultiReadItem, MultiReadResult } from './multi-read.js';
+} from './call-options.ts';
+import type { GetOptions, HistoryOptions, ZnodeHistory } from './znode-history.ts';
+import type { Mirror, MirrorOptions } from './mirror.ts';
+import type { MultiReadItem, MultiReadResult } from './multi-read.ts';
 import type {
   Child,
   ChildrenPage,
@@ -23,9 +23,9 @@ import type {
   SetResult,
   Stat,
   WriteResult,
-} from './results.js';
-import type { Transaction } from './transaction.js';
-import type { Watch, WatchOptions } from './watch.js';
+} from './results.ts';
+import type { Transaction } from './transaction.ts';
+import type { Watch, WatchOptions } from './watch.ts';
 
 /**
  * The untyped znode calls of clients and sessions. In addition to the errors listed here, every

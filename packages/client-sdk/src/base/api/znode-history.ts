@@ -1,5 +1,5 @@
-import type { ReadCallOptions } from './call-options.js';
-import type { ReadResult, Stat } from './results.js';
+import type { ReadCallOptions } from './call-options.ts';
+import type { ReadResult, Stat } from './results.ts';
 
 /** Options of {@link Calls.get}. */
 export interface GetOptions extends ReadCallOptions {

@@ -1,6 +1,6 @@
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
-import type { CreateResult } from '../api/results.js';
-import { SEND_CREATE, type AnyCreate, type Send, type SendsCreate } from './send-create.js';
+import type { CreateResult } from '../api/results.ts';
+import { SEND_CREATE, type AnyCreate, type Send, type SendsCreate } from './send-create.ts';
 
 function withMarker(create: AnyCreate, send: Send): Promise<CreateResult> {
   if (create.kind !== 'create' || create.mode !== 'container' || create.data !== null) return send(create);

@@ -1,5 +1,5 @@
 import type { CreateCommand, CreateWithParentsCommand, TransactionCommand } from '@zkl/wire';
-import type { CreateResult } from '../api/results.js';
+import type { CreateResult } from '../api/results.ts';
 
 export type AnyCreate = CreateCommand | CreateWithParentsCommand;
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { startScripted, track } from '../../testing/scripted-cluster.js';
-import { advance, failed } from '../../testing/scripted-stream.js';
-import type { CreateOptions } from '../api/call-options.js';
-import { WITH_CONTAINERS } from './with-containers.js';
+import { startScripted, track } from '../../testing/scripted-cluster.ts';
+import { advance, failed } from '../../testing/scripted-stream.ts';
+import type { CreateOptions } from '../api/call-options.ts';
+import { WITH_CONTAINERS } from './with-containers.ts';
 
 it('is a plain create unless the latest welcome offers more', async () => {
   const { cluster, client } = startScripted({ stream: false });

@@ -1,6 +1,6 @@
 import { PARENTS_DEPTH_MAX } from '@zkl/wire';
-import type { CreateOptions } from '../api/call-options.js';
-import type { AnyCreate } from './send-create.js';
+import type { CreateOptions } from '../api/call-options.ts';
+import type { AnyCreate } from './send-create.ts';
 
 /** All copies of this package share it, and a client that does not know it sends a plain create. */
 const KEY = Symbol.for('zkl.withContainers');

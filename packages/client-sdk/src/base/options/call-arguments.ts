@@ -1,5 +1,5 @@
 import { misplacedArgument } from '@zkl/wire/internal';
-import { badArguments, onlyKnown, describeValue } from './validate.js';
+import { badArguments, onlyKnown, describeValue } from './validate.ts';
 
 /**
  * Rejects unknown options and an invalid signal.

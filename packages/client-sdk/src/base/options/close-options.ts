@@ -1,5 +1,5 @@
-import type { ClientLogFields } from '../api/client-options.js';
-import { describeValue, integerOption } from './validate.js';
+import type { ClientLogFields } from '../api/client-options.ts';
+import { describeValue, integerOption } from './validate.ts';
 
 /** Options of `close` of a client or a job. */
 export interface CloseOptions {

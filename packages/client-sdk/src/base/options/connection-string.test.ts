@@ -1,8 +1,8 @@
 import { Duplex } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { createClient, isZklError, type ClientOptions } from '../../index.js';
-import { CLIENT_BOUNDS } from './client-bounds.js';
-import { resolveOptions } from '../../engine/shared/resolve-options.js';
+import { createClient, isZklError, type ClientOptions } from '../../index.ts';
+import { CLIENT_BOUNDS } from './client-bounds.ts';
+import { resolveOptions } from '../../engine/shared/resolve-options.ts';
 
 const resolve = (input: unknown) => resolveOptions(input, { discover: true });
 

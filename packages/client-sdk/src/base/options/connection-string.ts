@@ -1,7 +1,7 @@
 import { mayHoldSecret } from '@zkl/wire/internal';
-import type { ClientOptions } from '../api/client-options.js';
-import { nameAddress, parseEndpoint } from './endpoint-address.js';
-import { badArguments, describeValue } from './validate.js';
+import type { ClientOptions } from '../api/client-options.ts';
+import { nameAddress, parseEndpoint } from './endpoint-address.ts';
+import { badArguments, describeValue } from './validate.ts';
 
 /** The maximum length of a connection string. */
 const CHARS_MAX = 16_384;

@@ -1,6 +1,6 @@
 import { mayHoldSecret } from '@zkl/wire/internal';
-import { badArguments, describeValue } from './validate.js';
-import { isClusterName, serviceNameOf } from './srv-record-name.js';
+import { badArguments, describeValue } from './validate.ts';
+import { isClusterName, serviceNameOf } from './srv-record-name.ts';
 
 /** The maximum length of an endpoint. */
 const ENDPOINT_CHARS_MAX = 512;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { requirePath } from './path.js';
+import { requirePath } from './path.ts';
 
 it.each(['/', '/a', '/a/b', '/a b', '/.x', '/...', '/a/..b', '/é', `/${'x'.repeat(15_999)}`])(
   '%s is a path',

@@ -1,5 +1,5 @@
 import { findPathProblem } from '@zkl/wire';
-import { badArguments, describeValue } from './validate.js';
+import { badArguments, describeValue } from './validate.ts';
 
 /**
  * Validates a path by the server's rules before it is sent.

@@ -1,5 +1,5 @@
-import type { ReadOptions } from '../api/call-options.js';
-import { badArguments, describeValue } from './validate.js';
+import type { ReadOptions } from '../api/call-options.ts';
+import { badArguments, describeValue } from './validate.ts';
 
 /** The names of {@link ReadOptions}. */
 export const READ_OPTION_NAMES = ['consistency', 'atLeast'];

@@ -1,4 +1,4 @@
-import { makeError, type ZklError } from '../api/zkl-error.js';
+import { makeError, type ZklError } from '../api/zkl-error.ts';
 
 /** The error for an invalid argument or option. Nothing was sent. */
 export function badArguments(message: string, hint?: string, path?: string): ZklError {

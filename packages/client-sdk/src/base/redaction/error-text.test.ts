@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
-import { invalidValue } from '../../client/typed-znode/codec.js';
-import { makeError } from '../api/zkl-error.js';
-import { errorText, loggableError } from './error-text.js';
+import { invalidValue } from '../../client/typed-znode/codec.ts';
+import { makeError } from '../api/zkl-error.ts';
+import { errorText, loggableError } from './error-text.ts';
 
 const ADDRESS = 'https://api.test/hooks/KEY';
 const failure = new Error(`POST ${ADDRESS}`);

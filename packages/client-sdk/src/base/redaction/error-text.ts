@@ -4,11 +4,11 @@
  * an error of axios does. No export throws, because a job's failure must be recorded whatever the
  * getters of its error do.
  */
-import { isZklError, makeError } from '../api/zkl-error.js';
-import { ifPermitted } from '../runtime/try-node-api.js';
-import { describeValue } from '../options/validate.js';
-import { redactAddresses, redactStack } from './redact-addresses.js';
-import { redactCommands } from './redact-commands.js';
+import { isZklError, makeError } from '../api/zkl-error.ts';
+import { ifPermitted } from '../runtime/try-node-api.ts';
+import { describeValue } from '../options/validate.ts';
+import { redactAddresses, redactStack } from './redact-addresses.ts';
+import { redactCommands } from './redact-commands.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { redactAddresses, redactStack } from './redact-addresses.js';
+import { redactAddresses, redactStack } from './redact-addresses.ts';
 
 it.each([
   ['GET https://api.test/v1?key=KEY failed', 'GET https://api.test/… failed'],

@@ -1,8 +1,8 @@
 import { exec, execFile, execFileSync, execSync } from 'node:child_process';
 import { inspect, promisify } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
-import { errorText, loggableError, redactText, stackOf } from './error-text.js';
-import { programOf } from './redact-commands.js';
+import { errorText, loggableError, redactText, stackOf } from './error-text.ts';
+import { programOf } from './redact-commands.ts';
 
 const SCRIPT = 'echo refused >&2\n\nfalse -pKEY';
 const shown = (error: unknown): string => errorText(error) + inspect(loggableError(error), { depth: 9 });

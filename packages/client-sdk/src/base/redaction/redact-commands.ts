@@ -3,7 +3,7 @@
  * credentials. The command's error output follows it, and both can have several lines. Only the
  * error's properties show where the command ends, so without them the output is removed too.
  */
-import { ifPermitted } from '../runtime/try-node-api.js';
+import { ifPermitted } from '../runtime/try-node-api.ts';
 
 const NODE_PREFIX = 'Command failed: ';
 /** The phrases that precede a command or an argument. */

@@ -1,4 +1,4 @@
-import { ifPermitted } from './try-node-api.js';
+import { ifPermitted } from './try-node-api.ts';
 
 // Looked up at run time, because the bundlers for browsers reject an import of a Node.js module.
 const hooks = ifPermitted(() => globalThis.process?.getBuiltinModule?.('node:async_hooks'));

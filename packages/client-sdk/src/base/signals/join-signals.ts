@@ -1,5 +1,5 @@
-import { waitTimeout } from '../api/zkl-error.js';
-import { onAbort } from './on-abort.js';
+import { waitTimeout } from '../api/zkl-error.ts';
+import { onAbort } from './on-abort.ts';
 
 /** The longest delay that `setTimeout` supports. Longer timeouts use a chain of timers. */
 export const TIMER_MS_MAX = 2_147_483_647;

@@ -2,8 +2,8 @@ import { getEventListeners } from 'node:events';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { joinSignals } from './join-signals.js';
-import { onAbort } from './on-abort.js';
+import { joinSignals } from './join-signals.ts';
+import { onAbort } from './on-abort.ts';
 
 /** How many listeners a signal has. */
 function listenersOf(signal: AbortSignal): number {

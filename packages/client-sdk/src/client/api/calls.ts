@@ -1,6 +1,6 @@
-import type { Codec, StandardSchema } from '../typed-znode/codec.js';
-import type { TypedNode } from '../typed-znode/typed-node.js';
-import type { ZnodeCalls } from '../../base/api/znode-calls.js';
+import type { Codec, StandardSchema } from '../typed-znode/codec.ts';
+import type { TypedNode } from '../typed-znode/typed-node.ts';
+import type { ZnodeCalls } from '../../base/api/znode-calls.ts';
 
 /** The calls that clients and sessions have in common. */
 export interface Calls extends ZnodeCalls {

@@ -1,8 +1,8 @@
-import type { CloseOptions } from '../../base/options/close-options.js';
-import type { Identity } from '../../base/api/credentials.js';
-import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
-import type { CallOptions, ConnectOptions, ReadCallOptions, StatusOptions } from '../../base/api/call-options.js';
-import type { Calls } from './calls.js';
+import type { CloseOptions } from '../../base/options/close-options.ts';
+import type { Identity } from '../../base/api/credentials.ts';
+import type { HistoryChange } from '../../engine/cluster/cluster-uuids.ts';
+import type { CallOptions, ConnectOptions, ReadCallOptions, StatusOptions } from '../../base/api/call-options.ts';
+import type { Calls } from './calls.ts';
 import type {
   ClusterLevel,
   ClusterLimits,
@@ -11,9 +11,9 @@ import type {
   ServerInfo,
   ServerStatus,
   ServerStatusReport,
-} from '../../base/api/cluster-results.js';
-import type { RegisterGuessResult, RegisterReadResult, RegisterWriteResult } from '../../base/api/results.js';
-import type { Session, SessionOptions } from './session.js';
+} from '../../base/api/cluster-results.ts';
+import type { RegisterGuessResult, RegisterReadResult, RegisterWriteResult } from '../../base/api/results.ts';
+import type { Session, SessionOptions } from './session.ts';
 
 /**
  * The availability of the cluster, as seen by the client.

@@ -1,5 +1,5 @@
-import type { Calls } from './calls.js';
-import type { CallOptions } from '../../base/api/call-options.js';
+import type { Calls } from './calls.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
 
 /** Options of {@link Client.session}. */
 export interface SessionOptions extends CallOptions {

@@ -1,19 +1,19 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import { AuthService, ClusterService } from '@zkl/protocol/lean';
-import { toClusterMembers, toIdentity, toServerStatus } from '../../engine/codec/cluster-codec.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import type { CallOptions } from '../../base/api/call-options.js';
-import { requireServerId, requireTimeout } from '../../engine/shared/resolve-options.js';
-import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
-import { requireEndpoint } from '../../base/options/endpoint-address.js';
-import type { Endpoint } from '../../engine/cluster/endpoint.js';
-import type { UnaryRequest } from '../../engine/cluster/unary-request.js';
-import { refuseArguments, checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
-import type { Identity } from '../../base/api/credentials.js';
-import { ignoreIfDown } from '../../transport/errors/ignore-if-down.js';
-import type { ClusterApi } from '../api/client.js';
-import type { StatusOptions } from '../../base/api/call-options.js';
-import { LEVEL_PLANS, toClusterLevel, toClusterLimits } from '../../engine/codec/level-codec.js';
+import { toClusterMembers, toIdentity, toServerStatus } from '../../engine/codec/cluster-codec.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { requireServerId, requireTimeout } from '../../engine/shared/resolve-options.ts';
+import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.ts';
+import { requireEndpoint } from '../../base/options/endpoint-address.ts';
+import type { Endpoint } from '../../engine/cluster/endpoint.ts';
+import type { UnaryRequest } from '../../engine/cluster/unary-request.ts';
+import { refuseArguments, checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.ts';
+import type { Identity } from '../../base/api/credentials.ts';
+import { ignoreIfDown } from '../../transport/errors/ignore-if-down.ts';
+import type { ClusterApi } from '../api/client.ts';
+import type { StatusOptions } from '../../base/api/call-options.ts';
+import { LEVEL_PLANS, toClusterLevel, toClusterLimits } from '../../engine/codec/level-codec.ts';
 import type {
   ClusterLevel,
   ClusterLimits,
@@ -21,8 +21,8 @@ import type {
   LevelPlan,
   ServerStatus,
   ServerStatusReport,
-} from '../../base/api/cluster-results.js';
-import type { ClusterAccess } from '../../engine/cluster-access.js';
+} from '../../base/api/cluster-results.ts';
+import type { ClusterAccess } from '../../engine/cluster-access.ts';
 
 /**
  * The default deadline of `statusAll`, in milliseconds. It is short, so that a hanging server does

@@ -1,7 +1,7 @@
 import type { OperationResult, Reply } from '@zkl/wire';
-import type { Origin } from '../../engine/shared/pipeline-operation.js';
-import { toRefusal } from '../../engine/stream/operation-errors.js';
-import { refusalError } from '../../transport/errors/call-failure.js';
+import type { Origin } from '../../engine/shared/pipeline-operation.ts';
+import { toRefusal } from '../../engine/stream/operation-errors.ts';
+import { refusalError } from '../../transport/errors/call-failure.ts';
 
 /** The reply to a create of `path`, also if a recipe has sent it as a transaction's first step. */
 export function createReplyOf(reply: Reply, origin: Origin, path: string, root: string): Reply | OperationResult {

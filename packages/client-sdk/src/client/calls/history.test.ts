@@ -7,9 +7,9 @@ import {
   type GetHistoryResponse,
 } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import type { HistoryOptions } from '../../base/api/znode-history.js';
-import type { OpenChannel, UnaryResult } from '../../transport/channel/channel.js';
-import { createClientOver } from '../create-client-over.js';
+import type { HistoryOptions } from '../../base/api/znode-history.ts';
+import type { OpenChannel, UnaryResult } from '../../transport/channel/channel.ts';
+import { createClientOver } from '../create-client-over.ts';
 
 const members = [1, 2, 3].map((serverId) => ({ serverId, address: `10.0.0.${serverId}:7001` }));
 const refused = { kind: 'refused', code: 'unimplemented', message: 'No such procedure', detail: undefined } as const;

@@ -1,18 +1,18 @@
 import { type Reply, type SingleQuery, type SingleReply } from '@zkl/wire';
-import { expectKind, toChildrenPage, toExistsResult, toGetResult } from '../../engine/codec/results.js';
-import { toBigint } from '../../base/zxid.js';
-import { MalformedReply } from '../../engine/cluster/unary-request.js';
-import { refusalText } from '../../transport/errors/refusal-text.js';
-import { makeError } from '../../base/api/zkl-error.js';
-import { requirePath } from '../../base/options/path.js';
-import { badArguments, describeValue } from '../../base/options/validate.js';
-import type { Origin } from '../../engine/shared/pipeline-operation.js';
-import { checkCallOptions } from '../../base/options/call-arguments.js';
-import type { Caller } from '../../engine/caller.js';
-import type { ReadCallOptions } from '../../base/api/call-options.js';
-import { READ_OPTION_NAMES } from '../../base/options/read-options.js';
-import type { MultiReadAnswer, MultiReadItem, MultiReadResult } from '../../base/api/multi-read.js';
-import { childrenQuery } from './znode-arguments.js';
+import { expectKind, toChildrenPage, toExistsResult, toGetResult } from '../../engine/codec/results.ts';
+import { toBigint } from '../../base/zxid.ts';
+import { MalformedReply } from '../../engine/cluster/unary-request.ts';
+import { refusalText } from '../../transport/errors/refusal-text.ts';
+import { makeError } from '../../base/api/zkl-error.ts';
+import { requirePath } from '../../base/options/path.ts';
+import { badArguments, describeValue } from '../../base/options/validate.ts';
+import type { Origin } from '../../engine/shared/pipeline-operation.ts';
+import { checkCallOptions } from '../../base/options/call-arguments.ts';
+import type { Caller } from '../../engine/caller.ts';
+import type { ReadCallOptions } from '../../base/api/call-options.ts';
+import { READ_OPTION_NAMES } from '../../base/options/read-options.ts';
+import type { MultiReadAnswer, MultiReadItem, MultiReadResult } from '../../base/api/multi-read.ts';
+import { childrenQuery } from './znode-arguments.ts';
 
 /** The maximum number of reads in one multi-read. */
 const READS_MAX = 128;

@@ -1,14 +1,14 @@
-import { encodeData } from '../../engine/codec/znode-data.js';
-import { toRegisterGuessResult, toRegisterReadResult, toRegisterWriteResult } from '../../engine/codec/results.js';
-import type { CallOptions } from '../../base/api/call-options.js';
-import { badArguments, describeValue } from '../../base/options/validate.js';
-import { promiseTry } from '../../base/promises/promise-try.js';
-import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
-import type { Caller } from '../../engine/caller.js';
-import type { ReadCallOptions } from '../../base/api/call-options.js';
-import type { RegisterApi } from '../api/client.js';
-import { READ_OPTION_NAMES } from '../../base/options/read-options.js';
-import type { RegisterGuessResult, RegisterReadResult, RegisterWriteResult } from '../../base/api/results.js';
+import { encodeData } from '../../engine/codec/znode-data.ts';
+import { toRegisterGuessResult, toRegisterReadResult, toRegisterWriteResult } from '../../engine/codec/results.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { badArguments, describeValue } from '../../base/options/validate.ts';
+import { promiseTry } from '../../base/promises/promise-try.ts';
+import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.ts';
+import type { Caller } from '../../engine/caller.ts';
+import type { ReadCallOptions } from '../../base/api/call-options.ts';
+import type { RegisterApi } from '../api/client.ts';
+import { READ_OPTION_NAMES } from '../../base/options/read-options.ts';
+import type { RegisterGuessResult, RegisterReadResult, RegisterWriteResult } from '../../base/api/results.ts';
 
 /** The register's path, for error messages. */
 const REGISTER_PATH = '/zkl/register';

@@ -8,29 +8,29 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
-import { promiseTry } from '../../base/promises/promise-try.js';
-import { isImplicitContainer } from '../../base/call-markers/implicit-container.js';
-import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
-import { INTERNALS, type Internals } from '../internals.js';
-import type { Caller } from '../../engine/caller.js';
-import type { DataInput } from '../../base/api/call-options.js';
-import { requireIfAbsent, requireSessionFor, requireVersion, resolveCreateMode } from './znode-arguments.js';
-import { decodeText, encodeData, ownBytes } from '../../engine/codec/znode-data.js';
-import { expectKind, toStat } from '../../engine/codec/results.js';
-import { toBigint, toZxid } from '../../base/zxid.js';
-import { refusalText } from '../../transport/errors/refusal-text.js';
-import { makeError } from '../../base/api/zkl-error.js';
-import type { CallOptions } from '../../base/api/call-options.js';
-import { requirePath } from '../../base/options/path.js';
-import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.js';
-import type { Origin } from '../../engine/shared/pipeline-operation.js';
+import { promiseTry } from '../../base/promises/promise-try.ts';
+import { isImplicitContainer } from '../../base/call-markers/implicit-container.ts';
+import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.ts';
+import { INTERNALS, type Internals } from '../internals.ts';
+import type { Caller } from '../../engine/caller.ts';
+import type { DataInput } from '../../base/api/call-options.ts';
+import { requireIfAbsent, requireSessionFor, requireVersion, resolveCreateMode } from './znode-arguments.ts';
+import { decodeText, encodeData, ownBytes } from '../../engine/codec/znode-data.ts';
+import { expectKind, toStat } from '../../engine/codec/results.ts';
+import { toBigint, toZxid } from '../../base/zxid.ts';
+import { refusalText } from '../../transport/errors/refusal-text.ts';
+import { makeError } from '../../base/api/zkl-error.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { requirePath } from '../../base/options/path.ts';
+import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.ts';
+import type { Origin } from '../../engine/shared/pipeline-operation.ts';
 import type {
   Condition,
   StepResult,
   Transaction,
   TransactionCreateOptions,
   TransactionResult,
-} from '../../base/api/transaction.js';
+} from '../../base/api/transaction.ts';
 
 /** The maximum total number of comparisons and steps in a transaction. */
 const PARTS_MAX = 1_024;

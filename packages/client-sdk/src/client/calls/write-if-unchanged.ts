@@ -1,12 +1,12 @@
 import { ERROR_CODES, type ErrorCode, type Reply, type TransactionOperation } from '@zkl/wire';
-import type { ConditionalWriteOptions } from '../../base/api/call-options.js';
-import { makeError } from '../../base/api/zkl-error.js';
-import { zxid } from '../../base/options/validate.js';
-import { toBigint, toZxid } from '../../base/zxid.js';
-import type { Caller } from '../../engine/caller.js';
-import { expectKind } from '../../engine/codec/results.js';
-import type { Origin } from '../../engine/shared/pipeline-operation.js';
-import { refusalText } from '../../transport/errors/refusal-text.js';
+import type { ConditionalWriteOptions } from '../../base/api/call-options.ts';
+import { makeError } from '../../base/api/zkl-error.ts';
+import { zxid } from '../../base/options/validate.ts';
+import { toBigint, toZxid } from '../../base/zxid.ts';
+import type { Caller } from '../../engine/caller.ts';
+import { expectKind } from '../../engine/codec/results.ts';
+import type { Origin } from '../../engine/shared/pipeline-operation.ts';
+import { refusalText } from '../../transport/errors/refusal-text.ts';
 
 type ConditionalCommand = Extract<TransactionOperation, { kind: 'set' | 'delete' | 'deleteRecursive' }>;
 

@@ -1,22 +1,22 @@
 import { isSequential, type PathQuery, type Reply } from '@zkl/wire';
-import type { CallOptions } from '../../base/api/call-options.js';
-import type { Transaction } from '../../base/api/transaction.js';
-import { SEND_CREATE, type Send, type SendsCreate } from '../../base/call-markers/send-create.js';
-import { withContainers } from '../../base/call-markers/with-containers.js';
-import { createReplyOf } from './create-reply.js';
-import { TransactionBuilder } from './transaction-builder.js';
-import { toCodec, type Codec, type StandardSchema } from '../typed-znode/codec.js';
-import { TypedNode } from '../typed-znode/typed-node.js';
-import { requirePath } from '../../base/options/path.js';
-import { openMirror } from '../watch/mirror.js';
-import type { Mirror, MirrorOptions } from '../../base/api/mirror.js';
-import type { Watch, WatchOptions } from '../../base/api/watch.js';
-import { ZklWatch } from '../watch/zkl-watch.js';
-import { promiseTry } from '../../base/promises/promise-try.js';
-import type { Caller } from '../../engine/caller.js';
-import type { GetOptions, HistoryOptions, ZnodeHistory } from '../../base/api/znode-history.js';
-import { getZnodeAt, readHistory } from './history.js';
-import type { Calls } from '../api/calls.js';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import type { Transaction } from '../../base/api/transaction.ts';
+import { SEND_CREATE, type Send, type SendsCreate } from '../../base/call-markers/send-create.ts';
+import { withContainers } from '../../base/call-markers/with-containers.ts';
+import { createReplyOf } from './create-reply.ts';
+import { TransactionBuilder } from './transaction-builder.ts';
+import { toCodec, type Codec, type StandardSchema } from '../typed-znode/codec.ts';
+import { TypedNode } from '../typed-znode/typed-node.ts';
+import { requirePath } from '../../base/options/path.ts';
+import { openMirror } from '../watch/mirror.ts';
+import type { Mirror, MirrorOptions } from '../../base/api/mirror.ts';
+import type { Watch, WatchOptions } from '../../base/api/watch.ts';
+import { ZklWatch } from '../watch/zkl-watch.ts';
+import { promiseTry } from '../../base/promises/promise-try.ts';
+import type { Caller } from '../../engine/caller.ts';
+import type { GetOptions, HistoryOptions, ZnodeHistory } from '../../base/api/znode-history.ts';
+import { getZnodeAt, readHistory } from './history.ts';
+import type { Calls } from '../api/calls.ts';
 import type {
   ChildrenOptions,
   ConditionalWriteOptions,
@@ -24,10 +24,10 @@ import type {
   DataInput,
   PutOptions,
   ReadCallOptions,
-} from '../../base/api/call-options.js';
-import { writeIfUnchanged } from './write-if-unchanged.js';
-import { multiRead } from './multi-read.js';
-import type { MultiReadItem, MultiReadResult } from '../../base/api/multi-read.js';
+} from '../../base/api/call-options.ts';
+import { writeIfUnchanged } from './write-if-unchanged.ts';
+import { multiRead } from './multi-read.ts';
+import type { MultiReadItem, MultiReadResult } from '../../base/api/multi-read.ts';
 import type {
   Child,
   ChildrenPage,
@@ -41,17 +41,17 @@ import type {
   SetResult,
   Stat,
   WriteResult,
-} from '../../base/api/results.js';
-import { READ_OPTION_NAMES } from '../../base/options/read-options.js';
-import { checkArguments, refuseArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
+} from '../../base/api/results.ts';
+import { READ_OPTION_NAMES } from '../../base/options/read-options.ts';
+import { checkArguments, refuseArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.ts';
 import {
   childrenQuery,
   requireIfAbsent,
   requireSessionFor,
   requireVersion,
   resolveCreateMode,
-} from './znode-arguments.js';
-import { encodeData } from '../../engine/codec/znode-data.js';
+} from './znode-arguments.ts';
+import { encodeData } from '../../engine/codec/znode-data.ts';
 import {
   toChildrenPage,
   toCountResult,
@@ -64,10 +64,10 @@ import {
   toQuotaResult,
   toQuotaSetResult,
   toSetResult,
-} from '../../engine/codec/results.js';
-import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.js';
-import type { Origin } from '../../engine/shared/pipeline-operation.js';
-import { INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from '../internals.js';
+} from '../../engine/codec/results.ts';
+import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.ts';
+import type { Origin } from '../../engine/shared/pipeline-operation.ts';
+import { INTERNALS, ON_INTERNALS, type Internals, type OnInternalsOption } from '../internals.ts';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
 

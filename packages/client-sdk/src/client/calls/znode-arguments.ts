@@ -1,8 +1,8 @@
 import { CREATE_MODES, isSequential, TTL_MS_MAX, type ChildrenQuery, type CreateMode } from '@zkl/wire';
-import type { ChildrenOptions, CreateModeOptions } from '../../base/api/call-options.js';
-import { badArguments, flag, describeValue, integerOption } from '../../base/options/validate.js';
-import type { Caller } from '../../engine/caller.js';
-import { requirePath } from '../../base/options/path.js';
+import type { ChildrenOptions, CreateModeOptions } from '../../base/api/call-options.ts';
+import { badArguments, flag, describeValue, integerOption } from '../../base/options/validate.ts';
+import type { Caller } from '../../engine/caller.ts';
+import { requirePath } from '../../base/options/path.ts';
 
 /** The maximum number of children per page. */
 const PAGE_SIZE_MAX = 10_000;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ExpiryClock } from './expiry-clock.js';
+import { ExpiryClock } from './expiry-clock.ts';
 
 describe('the expiry clock', () => {
   it('counts from when the last confirmed sign of life was sent, less a margin for the speed of clocks', () => {

@@ -1,13 +1,13 @@
 import { SESSION_TIMEOUT_MS_MAX, type Reply } from '@zkl/wire';
-import { MalformedReply } from '../../engine/cluster/unary-request.js';
-import { checkCallOptions } from '../../base/options/call-arguments.js';
-import type { Caller } from '../../engine/caller.js';
-import { badArguments, flag, integerOption } from '../../base/options/validate.js';
-import type { SessionOptions } from '../api/session.js';
-import { REPORTS_WAITS } from '../internals.js';
-import { SteadyClock } from './sleep-aware-clock.js';
-import { ZklSession } from './zkl-session.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
+import { MalformedReply } from '../../engine/cluster/unary-request.ts';
+import { checkCallOptions } from '../../base/options/call-arguments.ts';
+import type { Caller } from '../../engine/caller.ts';
+import { badArguments, flag, integerOption } from '../../base/options/validate.ts';
+import type { SessionOptions } from '../api/session.ts';
+import { REPORTS_WAITS } from '../internals.ts';
+import { SteadyClock } from './sleep-aware-clock.ts';
+import { ZklSession } from './zkl-session.ts';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
 
 const SECRET_BYTES = 32;
 /** A server with a policy rounds session timeouts by up to this much. */

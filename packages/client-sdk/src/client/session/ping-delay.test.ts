@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { pingDelayMs } from './ping-delay.js';
+import { pingDelayMs } from './ping-delay.ts';
 
 it.each([400, 1_000, 10_000, 10_001])('pings four times in a timeout of %i ms, or a little sooner', (timeoutMs) => {
   for (let wallMs = 1_800_000_000_000; wallMs < 1_800_000_000_050; wallMs += 1) {

@@ -1,12 +1,12 @@
 import { create, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import { AttachResponseSchema, Outcome } from '@zkl/protocol';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ClusterAccess } from '../../engine/cluster-access.js';
-import { resolveOptions } from '../../engine/shared/resolve-options.js';
-import { STREAMING } from '../../engine/stream/connection/node-streaming-parts.js';
-import type { Channel, StreamListener } from '../../transport/channel/channel.js';
-import type { SteadyClock } from './sleep-aware-clock.js';
-import { ZklSession } from './zkl-session.js';
+import { ClusterAccess } from '../../engine/cluster-access.ts';
+import { resolveOptions } from '../../engine/shared/resolve-options.ts';
+import { STREAMING } from '../../engine/stream/connection/node-streaming-parts.ts';
+import type { Channel, StreamListener } from '../../transport/channel/channel.ts';
+import type { SteadyClock } from './sleep-aware-clock.ts';
+import { ZklSession } from './zkl-session.ts';
 
 const TIMEOUT_MS = 10_000;
 /** The timeout less the margin for the speed of clocks. */

@@ -5,8 +5,8 @@ import {
   track,
   trackAbortable,
   trackWatch,
-} from '../../testing/scripted-cluster.js';
-import { ABSENT, advance, DELETED, DONE, failed, refused, WATCHING, ZXID } from '../../testing/scripted-stream.js';
+} from '../../testing/scripted-cluster.ts';
+import { ABSENT, advance, DELETED, DONE, failed, refused, WATCHING, ZXID } from '../../testing/scripted-stream.ts';
 
 const LATER = { epoch: 1, counter: 7 };
 const LATER_ZXID = (1n << 32n) + 7n;

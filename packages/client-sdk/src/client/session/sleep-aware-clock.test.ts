@@ -1,6 +1,6 @@
 import os from 'node:os';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { SteadyClock } from './sleep-aware-clock.js';
+import { SteadyClock } from './sleep-aware-clock.ts';
 
 /**
  * A machine whose clocks are set by hand, in milliseconds. `stepMs`: how finely it tells the time

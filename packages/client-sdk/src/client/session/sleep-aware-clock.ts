@@ -1,4 +1,4 @@
-import { ifPermitted } from '../../base/runtime/try-node-api.js';
+import { ifPermitted } from '../../base/runtime/try-node-api.ts';
 
 /** The part of `node:os` that this file needs. */
 interface System {

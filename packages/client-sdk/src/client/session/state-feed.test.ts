@@ -1,7 +1,7 @@
 import { setImmediate as tick } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Diagnostics } from '../../engine/shared/background-diagnostics.js';
-import { StateFeed } from './state-feed.js';
+import { Diagnostics } from '../../engine/shared/background-diagnostics.ts';
+import { StateFeed } from './state-feed.ts';
 
 const newFeed = (): StateFeed<string> => new StateFeed('a', new Diagnostics(false, 1_000, undefined));
 

@@ -1,5 +1,5 @@
-import type { Diagnostics } from '../../engine/shared/background-diagnostics.js';
-import { Listeners } from '../../engine/shared/listeners.js';
+import type { Diagnostics } from '../../engine/shared/background-diagnostics.ts';
+import { Listeners } from '../../engine/shared/listeners.ts';
 
 /**
  * Publishes a state that changes until it reaches a final value. Callbacks receive every change in

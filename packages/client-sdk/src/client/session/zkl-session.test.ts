@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { STREAMING } from '../../engine/stream/connection/node-streaming-parts.js';
-import { ClusterAccess } from '../../engine/cluster-access.js';
-import { resolveOptions } from '../../engine/shared/resolve-options.js';
-import { StreamServer } from '../../testing/fake-stream-server.js';
-import type { SessionState } from '../api/session.js';
-import { SteadyClock } from './sleep-aware-clock.js';
-import { ZklSession } from './zkl-session.js';
+import { STREAMING } from '../../engine/stream/connection/node-streaming-parts.ts';
+import { ClusterAccess } from '../../engine/cluster-access.ts';
+import { resolveOptions } from '../../engine/shared/resolve-options.ts';
+import { StreamServer } from '../../testing/fake-stream-server.ts';
+import type { SessionState } from '../api/session.ts';
+import { SteadyClock } from './sleep-aware-clock.ts';
+import { ZklSession } from './zkl-session.ts';
 
 const ended: (() => void)[] = [];
 

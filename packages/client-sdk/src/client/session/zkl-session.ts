@@ -8,27 +8,27 @@
 
 import { SessionService } from '@zkl/protocol/lean';
 import type { SessionId } from '@zkl/wire';
-import { Caller } from '../../engine/caller.js';
-import type { ClientStreams } from '../../engine/client-streams.js';
-import type { ClusterAccess } from '../../engine/cluster-access.js';
-import { ZklCalls } from '../calls/zkl-calls.js';
-import { toBigint } from '../../base/zxid.js';
-import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
-import type { CallOptions } from '../../base/api/call-options.js';
-import type { HistoryChange } from '../../engine/cluster/cluster-uuids.js';
-import { requireTimeout } from '../../engine/shared/resolve-options.js';
-import { keepAliveOf } from '../../engine/stream/connection/keep-alive-request.js';
-import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
-import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.js';
-import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
-import { DeferredClose } from '../deferred-close.js';
-import { ExpiryClock } from './expiry-clock.js';
-import { pingDelayMs } from './ping-delay.js';
-import type { Session, SessionState } from '../api/session.js';
-import { StateFeed } from './state-feed.js';
-import type { SteadyClock } from './sleep-aware-clock.js';
-import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.js';
-import { IGNORED_BY_HANDOVERS, isInternalCall } from '../../base/call-markers/ignored-by-handovers.js';
+import { Caller } from '../../engine/caller.ts';
+import type { ClientStreams } from '../../engine/client-streams.ts';
+import type { ClusterAccess } from '../../engine/cluster-access.ts';
+import { ZklCalls } from '../calls/zkl-calls.ts';
+import { toBigint } from '../../base/zxid.ts';
+import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import type { HistoryChange } from '../../engine/cluster/cluster-uuids.ts';
+import { requireTimeout } from '../../engine/shared/resolve-options.ts';
+import { keepAliveOf } from '../../engine/stream/connection/keep-alive-request.ts';
+import type { PipelineSession } from '../../engine/stream/pipeline-session.ts';
+import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.ts';
+import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.ts';
+import { DeferredClose } from '../deferred-close.ts';
+import { ExpiryClock } from './expiry-clock.ts';
+import { pingDelayMs } from './ping-delay.ts';
+import type { Session, SessionState } from '../api/session.ts';
+import { StateFeed } from './state-feed.ts';
+import type { SteadyClock } from './sleep-aware-clock.ts';
+import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.ts';
+import { IGNORED_BY_HANDOVERS, isInternalCall } from '../../base/call-markers/ignored-by-handovers.ts';
 
 /** The error codes which mean that this client can no longer use the session. */
 const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);

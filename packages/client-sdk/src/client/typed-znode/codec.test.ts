@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { jsonCodec, textCodec, toCodec, type StandardSchema } from './codec.js';
+import { jsonCodec, textCodec, toCodec, type StandardSchema } from './codec.ts';
 
 /** A schema of what `parse` makes of a value, or throws. */
 function schemaOf<T>(parse: (value: unknown) => T): StandardSchema<T> {

@@ -1,12 +1,12 @@
-import type { DataInput } from '../../base/api/call-options.js';
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { makeError } from '../../base/api/zkl-error.js';
-import { badArguments, describeValue } from '../../base/options/validate.js';
-import { isThenable } from '../../base/promises/is-thenable.js';
-import { draftJson } from './json-draft.js';
-import { rewriteJson, type Edit } from './json-rewrite.js';
-import { jsonText, stringify } from './json-text.js';
-import { wholeMessageOf } from '../../base/redaction/error-text.js';
+import type { DataInput } from '../../base/api/call-options.ts';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { makeError } from '../../base/api/zkl-error.ts';
+import { badArguments, describeValue } from '../../base/options/validate.ts';
+import { isThenable } from '../../base/promises/is-thenable.ts';
+import { draftJson } from './json-draft.ts';
+import { rewriteJson, type Edit } from './json-rewrite.ts';
+import { jsonText, stringify } from './json-text.ts';
+import { wholeMessageOf } from '../../base/redaction/error-text.ts';
 
 /** Converts between values of one type and the data of a znode. */
 export interface Codec<T> {

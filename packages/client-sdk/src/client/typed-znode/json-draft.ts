@@ -1,5 +1,5 @@
-import { collectionError, newMark, stringify } from './json-text.js';
-import { fingerprint, type FieldPath } from './value-shape.js';
+import { collectionError, newMark, stringify } from './json-text.ts';
+import { fingerprint, type FieldPath } from './value-shape.ts';
 
 /**
  * The JSON of a value, in which each `Set` or `Map` is `{}`. That loses nothing if the schema

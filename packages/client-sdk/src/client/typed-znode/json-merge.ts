@@ -2,8 +2,8 @@
  * Applies the difference between two outputs of a schema to the stored JSON, which is its input.
  * The result is a proposal: `round-trip-check.ts` checks that the schema reads it as intended.
  */
-import { RawNumber } from './json-text.js';
-import { fieldOf, fingerprint, hasFields, isEqual, isRecord } from './value-shape.js';
+import { RawNumber } from './json-text.ts';
+import { fieldOf, fingerprint, hasFields, isEqual, isRecord } from './value-shape.ts';
 
 /** One part of a value, in its three forms. Each is undefined where the part is absent. */
 export interface Part {

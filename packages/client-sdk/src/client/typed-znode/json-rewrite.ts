@@ -5,11 +5,11 @@
  * inverse. So only the edited parts are written, and the result is read back through the schema.
  * If the stored JSON has an older layout, in which the edit has no place, it is migrated.
  */
-import { JsonMerge, type Part, type Replaced } from './json-merge.js';
-import { jsonText, parseExactly, stringifyExactly } from './json-text.js';
-import { checkReadBack, type Proposal, type Rewriting } from './round-trip-check.js';
-import { SchemaProbe, type Read } from './schema-probe.js';
-import { differences, fieldOf, isEqual, isEqualAt, isRecord } from './value-shape.js';
+import { JsonMerge, type Part, type Replaced } from './json-merge.ts';
+import { jsonText, parseExactly, stringifyExactly } from './json-text.ts';
+import { checkReadBack, type Proposal, type Rewriting } from './round-trip-check.ts';
+import { SchemaProbe, type Read } from './schema-probe.ts';
+import { differences, fieldOf, isEqual, isEqualAt, isRecord } from './value-shape.ts';
 
 /** A value, and the data from which the caller derived it. */
 export interface Edit {

@@ -1,6 +1,6 @@
-import { isThenable } from '../../base/promises/is-thenable.js';
-import { describeValue } from '../../base/options/validate.js';
-import type { FieldPath } from './value-shape.js';
+import { isThenable } from '../../base/promises/is-thenable.ts';
+import { describeValue } from '../../base/options/validate.ts';
+import type { FieldPath } from './value-shape.ts';
 
 /** A number that JavaScript would print differently, such as a 64-bit id or `1.0`. */
 export class RawNumber {

@@ -2,10 +2,10 @@
  * The check before every edit of JSON is written: it must read back as given. A field may differ
  * only because the schema normalizes what was given, or computes it from a field that was changed.
  */
-import { unfaithful, type JsonMerge, type Part } from './json-merge.js';
-import { parseExactly, stringifyExactly } from './json-text.js';
-import { SchemaProbe, type Read } from './schema-probe.js';
-import { differences, fieldOf, isEqual, isEqualAt, isRecord, valueAt, type FieldPath } from './value-shape.js';
+import { unfaithful, type JsonMerge, type Part } from './json-merge.ts';
+import { parseExactly, stringifyExactly } from './json-text.ts';
+import { SchemaProbe, type Read } from './schema-probe.ts';
+import { differences, fieldOf, isEqual, isEqualAt, isRecord, valueAt, type FieldPath } from './value-shape.ts';
 
 /** JSON that could be stored, and how the schema reads it. */
 export interface Proposal {

@@ -1,5 +1,5 @@
-import { RawNumber, stringifyExactly } from './json-text.js';
-import { fieldOf, isEqual, isRecord } from './value-shape.js';
+import { RawNumber, stringifyExactly } from './json-text.ts';
+import { fieldOf, isEqual, isRecord } from './value-shape.ts';
 
 /** Parses JSON and returns the schema's output. It rejects if the JSON is invalid. */
 export type Read = (text: string) => Promise<unknown>;

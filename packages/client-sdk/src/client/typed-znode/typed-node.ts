@@ -1,17 +1,17 @@
-import { checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
-import type { ZnodeCalls } from '../../base/api/znode-calls.js';
-import type { ConditionalWriteOptions, ReadCallOptions } from '../../base/api/call-options.js';
-import type { CreateOptions, DataInput, PutOptions } from '../../base/api/call-options.js';
-import type { CreateResult, PutResult, ReadResult, SetResult, Stat, WriteResult } from '../../base/api/results.js';
-import { makeError } from '../../base/api/zkl-error.js';
-import type { CallOptions } from '../../base/api/call-options.js';
-import { flag, zxid as requireZxid } from '../../base/options/validate.js';
-import { refusalText } from '../../transport/errors/refusal-text.js';
-import { isThenable } from '../../base/promises/is-thenable.js';
-import { CANNOT_ENCODE, convert, encodeEdit, invalidValue, keepsFields, type Codec } from './codec.js';
-import { TypedWatch, type TypedEvent } from './typed-watch.js';
-import { sharedDeadline, updateZnode } from './update-znode.js';
-import { compoundWrite } from '../compound-write.js';
+import { checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.ts';
+import type { ZnodeCalls } from '../../base/api/znode-calls.ts';
+import type { ConditionalWriteOptions, ReadCallOptions } from '../../base/api/call-options.ts';
+import type { CreateOptions, DataInput, PutOptions } from '../../base/api/call-options.ts';
+import type { CreateResult, PutResult, ReadResult, SetResult, Stat, WriteResult } from '../../base/api/results.ts';
+import { makeError } from '../../base/api/zkl-error.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { flag, zxid as requireZxid } from '../../base/options/validate.ts';
+import { refusalText } from '../../transport/errors/refusal-text.ts';
+import { isThenable } from '../../base/promises/is-thenable.ts';
+import { CANNOT_ENCODE, convert, encodeEdit, invalidValue, keepsFields, type Codec } from './codec.ts';
+import { TypedWatch, type TypedEvent } from './typed-watch.ts';
+import { sharedDeadline, updateZnode } from './update-znode.ts';
+import { compoundWrite } from '../compound-write.ts';
 
 /** The result of {@link TypedNode.get}. */
 export interface TypedValue<T> extends ReadResult {

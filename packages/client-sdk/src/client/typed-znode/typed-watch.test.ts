@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import type { ChangeEvent, ResetEvent, Watch, WatchEvent } from '../../base/api/watch.js';
-import { WatchIterator } from '../watch/watch-iterator.js';
-import { StepBuffer } from '../watch/step-buffer.js';
-import { jsonCodec, convert } from './codec.js';
-import { TypedWatch } from './typed-watch.js';
+import type { ChangeEvent, ResetEvent, Watch, WatchEvent } from '../../base/api/watch.ts';
+import { WatchIterator } from '../watch/watch-iterator.ts';
+import { StepBuffer } from '../watch/step-buffer.ts';
+import { jsonCodec, convert } from './codec.ts';
+import { TypedWatch } from './typed-watch.ts';
 
 const codec = jsonCodec<number>();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -1,5 +1,5 @@
-import { isZklError, type ZklError } from '../../base/api/zkl-error.js';
-import type { Watch, WatchEvent } from '../../base/api/watch.js';
+import { isZklError, type ZklError } from '../../base/api/zkl-error.ts';
+import type { Watch, WatchEvent } from '../../base/api/watch.ts';
 
 /** An event of {@link TypedNode.watch}. */
 export interface TypedEvent<T> {

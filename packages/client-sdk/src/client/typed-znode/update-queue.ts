@@ -6,9 +6,9 @@
  * stalled: by an outage, or by a function that hangs or awaits another update. While no attempt
  * ends, further ones start at intervals, twice as many each time.
  */
-import type { CallOptions } from '../../base/api/call-options.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
 
 const STALLED_MS = 250;
 

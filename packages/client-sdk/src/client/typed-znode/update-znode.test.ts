@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { CallOptions } from '../../base/api/call-options.js';
-import { makeError } from '../../base/api/zkl-error.js';
-import type { ZnodeCalls } from '../../base/api/znode-calls.js';
-import { sharedDeadline, updateZnode } from './update-znode.js';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { makeError } from '../../base/api/zkl-error.ts';
+import type { ZnodeCalls } from '../../base/api/znode-calls.ts';
+import { sharedDeadline, updateZnode } from './update-znode.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {

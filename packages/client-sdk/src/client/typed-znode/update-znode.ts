@@ -1,10 +1,10 @@
-import type { CallOptions, DataInput } from '../../base/api/call-options.js';
-import type { GetResult, Stat, WriteResult } from '../../base/api/results.js';
-import { isZklError, makeError } from '../../base/api/zkl-error.js';
-import type { ZnodeCalls } from '../../base/api/znode-calls.js';
-import { takeTurn } from './update-queue.js';
-import { compoundUpdate } from '../compound-write.js';
-import { requireData } from '../../engine/codec/znode-data.js';
+import type { CallOptions, DataInput } from '../../base/api/call-options.ts';
+import type { GetResult, Stat, WriteResult } from '../../base/api/results.ts';
+import { isZklError, makeError } from '../../base/api/zkl-error.ts';
+import type { ZnodeCalls } from '../../base/api/znode-calls.ts';
+import { takeTurn } from './update-queue.ts';
+import { compoundUpdate } from '../compound-write.ts';
+import { requireData } from '../../engine/codec/znode-data.ts';
 
 /** One read-modify-write. */
 export interface ZnodeUpdate<T> {

@@ -1,8 +1,8 @@
-import { captureContext, type Context } from '../../base/runtime/async-context.js';
-import { isThenable } from '../../base/promises/is-thenable.js';
-import type { WatchIteratorEvents } from './watch-iterator.js';
-import type { StepBuffer, StepConsumer } from './step-buffer.js';
-import type { WatchStep } from '../../base/api/watch.js';
+import { captureContext, type Context } from '../../base/runtime/async-context.ts';
+import { isThenable } from '../../base/promises/is-thenable.ts';
+import type { WatchIteratorEvents } from './watch-iterator.ts';
+import type { StepBuffer, StepConsumer } from './step-buffer.ts';
+import type { WatchStep } from '../../base/api/watch.ts';
 
 /** The empty remainder of a step. */
 const NOTHING: readonly never[] = [];

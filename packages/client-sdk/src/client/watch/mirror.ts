@@ -1,16 +1,16 @@
-import { attemptsOfRead, replacedError } from '../../transport/errors/call-failure.js';
-import type { Caller } from '../../engine/caller.js';
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { onlyKnown } from '../../base/options/validate.js';
-import { joinSignals, type JoinedSignal } from '../../base/signals/join-signals.js';
-import type { Stat } from '../../base/api/results.js';
-import type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from '../../base/api/mirror.js';
-import type { ChangeEvent, WatchStep } from '../../base/api/watch.js';
-import { ZklWatch } from './zkl-watch.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import type { Diagnostics } from '../../engine/shared/background-diagnostics.js';
-import { Listeners } from '../../engine/shared/listeners.js';
-import { outsideTasks } from '../../engine/work/async-task-context.js';
+import { attemptsOfRead, replacedError } from '../../transport/errors/call-failure.ts';
+import type { Caller } from '../../engine/caller.ts';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { onlyKnown } from '../../base/options/validate.ts';
+import { joinSignals, type JoinedSignal } from '../../base/signals/join-signals.ts';
+import type { Stat } from '../../base/api/results.ts';
+import type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from '../../base/api/mirror.ts';
+import type { ChangeEvent, WatchStep } from '../../base/api/watch.ts';
+import { ZklWatch } from './zkl-watch.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import type { Diagnostics } from '../../engine/shared/background-diagnostics.ts';
+import { Listeners } from '../../engine/shared/listeners.ts';
+import { outsideTasks } from '../../engine/work/async-task-context.ts';
 
 /** {@link Calls.mirror} */
 export async function openMirror(caller: Caller, path: string, options: MirrorOptions): Promise<Mirror> {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { ReadyWaiters } from './ready-waiters.js';
+import { ReadyWaiters } from './ready-waiters.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();

@@ -1,4 +1,4 @@
-import type { WatchStep } from '../../base/api/watch.js';
+import type { WatchStep } from '../../base/api/watch.ts';
 
 /** Notified when a buffer is full, and when it is half empty again. */
 export interface StepBufferEvents {

@@ -7,11 +7,11 @@ import {
   type WatchEvent as ProtoEvent,
 } from '@zkl/protocol/lean';
 import type { ChangeType } from '@zkl/wire';
-import { ownBytes } from '../../engine/codec/znode-data.js';
-import { toStat } from '../../engine/codec/results.js';
-import { toWireStat } from '../../engine/codec/wire-stat.js';
-import type { SharedBatch } from '../../engine/stream/watches/shared-batch.js';
-import type { ChangeEvent, ResetEvent, SnapshotNode, WatchStep } from '../../base/api/watch.js';
+import { ownBytes } from '../../engine/codec/znode-data.ts';
+import { toStat } from '../../engine/codec/results.ts';
+import { toWireStat } from '../../engine/codec/wire-stat.ts';
+import type { SharedBatch } from '../../engine/stream/watches/shared-batch.ts';
+import type { ChangeEvent, ResetEvent, SnapshotNode, WatchStep } from '../../base/api/watch.ts';
 
 /** The fields that the watch's events include. */
 export interface Carried {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { WatchIterator } from './watch-iterator.js';
-import { StepBuffer } from './step-buffer.js';
-import type { ChangeEvent, WatchEvent, WatchStep } from '../../base/api/watch.js';
+import { WatchIterator } from './watch-iterator.ts';
+import { StepBuffer } from './step-buffer.ts';
+import type { ChangeEvent, WatchEvent, WatchStep } from '../../base/api/watch.ts';
 
 function step(zxid: number, ...paths: string[]): WatchStep {
   const events = paths.map((path): ChangeEvent => ({ type: 'set', path, zxid: BigInt(zxid) }));

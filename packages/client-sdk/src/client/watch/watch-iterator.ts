@@ -1,5 +1,5 @@
-import type { StepBuffer } from './step-buffer.js';
-import type { WatchStep } from '../../base/api/watch.js';
+import type { StepBuffer } from './step-buffer.ts';
+import type { WatchStep } from '../../base/api/watch.ts';
 
 /** Callbacks to the watch whose steps are delivered. */
 export interface WatchIteratorEvents {

@@ -1,9 +1,9 @@
 import { ChangeType } from '@zkl/protocol/lean';
 import { describe, expect, it } from 'vitest';
-import type { WatchEvent, Watch } from '../../base/api/watch.js';
-import { toBigint } from '../../base/zxid.js';
-import { startScripted } from '../../testing/scripted-cluster.js';
-import { advance, DONE, WATCHING, ZXID } from '../../testing/scripted-stream.js';
+import type { WatchEvent, Watch } from '../../base/api/watch.ts';
+import { toBigint } from '../../base/zxid.ts';
+import { startScripted } from '../../testing/scripted-cluster.ts';
+import { advance, DONE, WATCHING, ZXID } from '../../testing/scripted-stream.ts';
 
 const MIB = new Uint8Array(1_048_576);
 

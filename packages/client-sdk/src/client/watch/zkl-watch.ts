@@ -7,29 +7,29 @@
  */
 
 import { REPORT_GAPS_INTERVAL_MS, type ChangeType, type WatchOptions as WireOptions } from '@zkl/wire';
-import { promiseTry } from '../../base/promises/promise-try.js';
-import type { Caller } from '../../engine/caller.js';
-import { deadlineError, attemptsOfRead } from '../../transport/errors/call-failure.js';
-import { toZxid } from '../../base/zxid.js';
-import { makeError, type ZklError } from '../../base/api/zkl-error.js';
-import { requirePath } from '../../base/options/path.js';
-import { requireTimeout } from '../../engine/shared/resolve-options.js';
-import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import { ListenerDelivery } from './listener-delivery.js';
-import type { GroupMember, ListenerGroup } from '../../engine/stream/watches/listener-group.js';
-import { WatchIterator, type WatchIteratorEvents } from './watch-iterator.js';
-import type { SharedBatch } from '../../engine/stream/watches/shared-batch.js';
-import { ReadyWaiters } from './ready-waiters.js';
-import { StepBuffer } from './step-buffer.js';
-import { WatchBatches } from './watch-batches.js';
-import type { OperationPipeline } from '../../engine/stream/operation-pipeline.js';
-import type { StreamWatch } from '../../engine/stream/watches/watch-registration.js';
-import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
-import { closedError, type Drain } from '../../engine/work/shutdown-drain.js';
-import { interrupt, type Task } from '../../engine/work/async-task-context.js';
-import { isInternalCall } from '../../base/call-markers/ignored-by-handovers.js';
-import { refuseArguments } from '../../base/options/call-arguments.js';
+import { promiseTry } from '../../base/promises/promise-try.ts';
+import type { Caller } from '../../engine/caller.ts';
+import { deadlineError, attemptsOfRead } from '../../transport/errors/call-failure.ts';
+import { toZxid } from '../../base/zxid.ts';
+import { makeError, type ZklError } from '../../base/api/zkl-error.ts';
+import { requirePath } from '../../base/options/path.ts';
+import { requireTimeout } from '../../engine/shared/resolve-options.ts';
+import { badArguments, flag, onlyKnown, describeValue, integerOption, zxid } from '../../base/options/validate.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import { ListenerDelivery } from './listener-delivery.ts';
+import type { GroupMember, ListenerGroup } from '../../engine/stream/watches/listener-group.ts';
+import { WatchIterator, type WatchIteratorEvents } from './watch-iterator.ts';
+import type { SharedBatch } from '../../engine/stream/watches/shared-batch.ts';
+import { ReadyWaiters } from './ready-waiters.ts';
+import { StepBuffer } from './step-buffer.ts';
+import { WatchBatches } from './watch-batches.ts';
+import type { OperationPipeline } from '../../engine/stream/operation-pipeline.ts';
+import type { StreamWatch } from '../../engine/stream/watches/watch-registration.ts';
+import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.ts';
+import { closedError, type Drain } from '../../engine/work/shutdown-drain.ts';
+import { interrupt, type Task } from '../../engine/work/async-task-context.ts';
+import { isInternalCall } from '../../base/call-markers/ignored-by-handovers.ts';
+import { refuseArguments } from '../../base/options/call-arguments.ts';
 
 const OPTION_NAMES = [
   'scope',

@@ -1,4 +1,4 @@
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
 
 /** A backoff timer that a call with a short deadline can cut short. */
 export class BackoffTimer {

@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
 import { ClusterService, ListMembersRequestSchema, type ListMembersResponse } from '@zkl/protocol/lean';
-import { ownRefusal, type Failure } from '../../transport/errors/call-failure.js';
-import type { Refusal, UnaryResult } from '../../transport/channel/channel.js';
-import type { Endpoint } from './endpoint.js';
-import type { Router } from './router.js';
+import { ownRefusal, type Failure } from '../../transport/errors/call-failure.ts';
+import type { Refusal, UnaryResult } from '../../transport/channel/channel.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { Router } from './router.ts';
 import {
   historyText,
   isSameClusterUuid,
@@ -13,8 +13,8 @@ import {
   type HistoryAnswer,
   type KnownIdentity,
   type ReportedIdentity,
-} from './reported-identity.js';
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
+} from './reported-identity.ts';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
 
 /** How long a server may take to report its cluster UUID, in milliseconds. */
 const ASK_TIMEOUT_MS = 2_000;

@@ -1,4 +1,4 @@
-import type { ServerConnection } from './server-connection.js';
+import type { ServerConnection } from './server-connection.ts';
 
 /** How long a connection that the server had no space for is avoided, in milliseconds. */
 const REFUSED_FOR_MS = 10_000;

@@ -1,9 +1,9 @@
 // @module-tag stepped-clock
 import { Outcome } from '@zkl/protocol';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Caller } from '../caller.js';
-import { createClient, type Client, type ClientOptions } from '../../index.js';
-import { refusal, TestCluster, type TestMemberList } from '../../testing/test-cluster.js';
+import type { Caller } from '../caller.ts';
+import { createClient, type Client, type ClientOptions } from '../../index.ts';
+import { refusal, TestCluster, type TestMemberList } from '../../testing/test-cluster.ts';
 
 let cluster: TestCluster;
 const clients: Client[] = [];

@@ -1,7 +1,7 @@
-import type { Endpoint } from './endpoint.js';
-import type { ClusterUuids } from './cluster-uuids.js';
-import type { ClusterView, Router } from './router.js';
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
+import type { Endpoint } from './endpoint.ts';
+import type { ClusterUuids } from './cluster-uuids.ts';
+import type { ClusterView, Router } from './router.ts';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
 
 /** The delay between learning of an election and fetching the members, in milliseconds. */
 const AFTER_ELECTION_MS = 2_000;

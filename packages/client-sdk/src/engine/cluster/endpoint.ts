@@ -1,8 +1,8 @@
-import type { ChannelTarget, OpenChannel } from '../../transport/channel/channel.js';
-import { backoffMs } from '../../base/backoff.js';
-import type { EndpointAddress } from '../../base/options/endpoint-address.js';
-import type { ConnectionPair, Traffic } from './connection-pair.js';
-import { ServerConnection } from './server-connection.js';
+import type { ChannelTarget, OpenChannel } from '../../transport/channel/channel.ts';
+import { backoffMs } from '../../base/backoff.ts';
+import type { EndpointAddress } from '../../base/options/endpoint-address.ts';
+import type { ConnectionPair, Traffic } from './connection-pair.ts';
+import { ServerConnection } from './server-connection.ts';
 
 /**
  * How long the verification of a server without a cluster UUID stays valid after its last response,

@@ -6,7 +6,7 @@ import {
   mergeReported,
   type HistoryAnswer,
   type ReportedIdentity,
-} from './reported-identity.js';
+} from './reported-identity.ts';
 
 const known = new Uint8Array(16).fill(1);
 const other = new Uint8Array(16).fill(2);

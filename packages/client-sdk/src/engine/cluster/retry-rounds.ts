@@ -1,8 +1,8 @@
-import type { Refusal } from '../../transport/channel/channel.js';
-import { isTlsFailure, type Failure, type Problem } from '../../transport/errors/call-failure.js';
-import { backoffMs } from '../../base/backoff.js';
-import type { Endpoint } from './endpoint.js';
-import type { Router } from './router.js';
+import type { Refusal } from '../../transport/channel/channel.ts';
+import { isTlsFailure, type Failure, type Problem } from '../../transport/errors/call-failure.ts';
+import { backoffMs } from '../../base/backoff.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { Router } from './router.ts';
 
 /** The number of invalid responses, from any servers, after which callers get `PROTOCOL`. */
 const GARBLED_MAX = 3;

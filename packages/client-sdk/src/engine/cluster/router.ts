@@ -1,9 +1,9 @@
 import type { MemberEndpoint } from '@zkl/protocol/lean';
-import type { ChannelTarget, OpenChannel } from '../../transport/channel/channel.js';
-import { parseEndpoint, type EndpointAddress } from '../../base/options/endpoint-address.js';
-import type { ConnectionPair } from './connection-pair.js';
-import { Endpoint } from './endpoint.js';
-import { LeaderPreference } from './leader-preference.js';
+import type { ChannelTarget, OpenChannel } from '../../transport/channel/channel.ts';
+import { parseEndpoint, type EndpointAddress } from '../../base/options/endpoint-address.ts';
+import type { ConnectionPair } from './connection-pair.ts';
+import { Endpoint } from './endpoint.ts';
+import { LeaderPreference } from './leader-preference.ts';
 
 /** The maximum number of discovered servers, in addition to the configured endpoints. */
 const MEMBERS_MAX = 64;

@@ -2,9 +2,9 @@ import { create, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import { AttachResponseSchema, Outcome } from '@zkl/protocol';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { createClientOver } from '../../client/create-client-over.js';
-import { StreamServer } from '../../testing/fake-stream-server.js';
-import type { OpenChannel, StreamListener } from '../../transport/channel/channel.js';
+import { createClientOver } from '../../client/create-client-over.ts';
+import { StreamServer } from '../../testing/fake-stream-server.ts';
+import type { OpenChannel, StreamListener } from '../../transport/channel/channel.ts';
 
 const NEW_MEMBERS = { leader: { epoch: 1, membersZxid: 5n, members: [{ serverId: 2, address: '127.0.0.1:2' }] } };
 const SHUTDOWN = { goodbye: { code: 'SHUTTING_DOWN', outcome: Outcome.REJECTED, retryable: true } };

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Channel } from '../../transport/channel/channel.js';
-import { ServerConnection } from './server-connection.js';
+import type { Channel } from '../../transport/channel/channel.ts';
+import { ServerConnection } from './server-connection.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,5 +1,5 @@
-import type { Channel } from '../../transport/channel/channel.js';
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
+import type { Channel } from '../../transport/channel/channel.ts';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
 
 /** In milliseconds. Only tests change these. */
 export const IDLE_DELAYS = {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Channel } from '../../transport/channel/channel.js';
-import { ServerConnection } from './server-connection.js';
-import { Liveness } from './server-liveness-check.js';
+import type { Channel } from '../../transport/channel/channel.ts';
+import { ServerConnection } from './server-connection.ts';
+import { Liveness } from './server-liveness-check.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();

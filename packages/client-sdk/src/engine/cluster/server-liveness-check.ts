@@ -1,4 +1,4 @@
-import type { ServerConnection } from './server-connection.js';
+import type { ServerConnection } from './server-connection.ts';
 
 /** The maximum number of periods to wait for a server that answers pings but no requests. */
 const QUIET_PERIODS_MAX = 8;

@@ -1,13 +1,13 @@
 import { create, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
 import { ClusterService, Outcome } from '@zkl/protocol/lean';
-import type { Refusal, UnaryResult } from '../../transport/channel/channel.js';
-import type { ZklError } from '../../base/api/zkl-error.js';
-import type { TokenSource } from '../../transport/credentials/token-source.js';
-import { backoffMs } from '../../base/backoff.js';
-import type { Endpoint } from './endpoint.js';
-import type { ClusterUuids } from './cluster-uuids.js';
-import type { Router } from './router.js';
-import { awaitHousekeeping, type CallContext, type Ended } from '../../transport/errors/call-context.js';
+import type { Refusal, UnaryResult } from '../../transport/channel/channel.ts';
+import type { ZklError } from '../../base/api/zkl-error.ts';
+import type { TokenSource } from '../../transport/credentials/token-source.ts';
+import { backoffMs } from '../../base/backoff.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { ClusterUuids } from './cluster-uuids.ts';
+import type { Router } from './router.ts';
+import { awaitHousekeeping, type CallContext, type Ended } from '../../transport/errors/call-context.ts';
 import {
   deadlineError,
   failureError,
@@ -21,12 +21,12 @@ import {
   tooOldRefusal,
   type CallAttempts,
   type Failure,
-} from '../../transport/errors/call-failure.js';
-import { Liveness, type Health } from './server-liveness-check.js';
-import { MalformedReply, viewOf, type UnaryRequest, type ReplyView } from './unary-request.js';
-import { isTooLate } from './too-late-to-retry.js';
-import { explained, garbled, isUnknownMethod } from '../../transport/channel/call-results.js';
-import { RetryRounds } from './retry-rounds.js';
+} from '../../transport/errors/call-failure.ts';
+import { Liveness, type Health } from './server-liveness-check.ts';
+import { MalformedReply, viewOf, type UnaryRequest, type ReplyView } from './unary-request.ts';
+import { isTooLate } from './too-late-to-retry.ts';
+import { explained, garbled, isUnknownMethod } from '../../transport/channel/call-results.ts';
+import { RetryRounds } from './retry-rounds.ts';
 
 /**
  * An attempt that the deadline cut off sooner than this, in milliseconds, does not count as a

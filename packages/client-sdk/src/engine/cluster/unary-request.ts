@@ -1,9 +1,9 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import type { ResponseHeader } from '@zkl/protocol/lean';
-import type { UnaryMethod } from '../../transport/channel/channel.js';
-import type { ClusterView, Route } from './router.js';
-import type { Traffic } from './connection-pair.js';
-import type { ReportedIdentity } from './reported-identity.js';
+import type { UnaryMethod } from '../../transport/channel/channel.ts';
+import type { ClusterView, Route } from './router.ts';
+import type { Traffic } from './connection-pair.ts';
+import type { ReportedIdentity } from './reported-identity.ts';
 
 /** A reply that could be decoded but is invalid. The application sees it as `PROTOCOL`. */
 export class MalformedReply extends Error {}

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteSlab } from './byte-slab.js';
+import { ByteSlab } from './byte-slab.ts';
 
 describe('ByteSlab', () => {
   it('gives copies that neither the original nor later copies change', async () => {

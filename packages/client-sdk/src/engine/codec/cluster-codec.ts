@@ -5,9 +5,9 @@ import {
   type StatusResponse,
   type WhoAmIResponse,
 } from '@zkl/protocol/lean';
-import type { ClusterMembers, ServerInfo, ServerRole, ServerStatus } from '../../base/api/cluster-results.js';
-import type { Identity } from '../../base/api/credentials.js';
-import { historyText } from '../cluster/reported-identity.js';
+import type { ClusterMembers, ServerInfo, ServerRole, ServerStatus } from '../../base/api/cluster-results.ts';
+import type { Identity } from '../../base/api/credentials.ts';
+import { historyText } from '../cluster/reported-identity.ts';
 
 const ROLES = new Map<Role, ServerRole>([
   [Role.LOOKING, 'looking'],

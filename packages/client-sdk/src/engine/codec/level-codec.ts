@@ -1,5 +1,5 @@
 import { LevelPlan as ProtoPlan, type ClusterLimits as ProtoLimits, type Level } from '@zkl/protocol/lean';
-import type { ClusterLevel, ClusterLimits, LevelPlan } from '../../base/api/cluster-results.js';
+import type { ClusterLevel, ClusterLimits, LevelPlan } from '../../base/api/cluster-results.ts';
 
 /** The protobuf values of the feature level plans. */
 export const LEVEL_PLANS: Readonly<Record<LevelPlan, ProtoPlan>> = {

@@ -4,7 +4,7 @@
  */
 
 import type { ChildrenReply, OperationResult, Reply, Stat as WireStat, Zxid } from '@zkl/wire';
-import { MalformedReply } from '../cluster/unary-request.js';
+import { MalformedReply } from '../cluster/unary-request.ts';
 import type {
   Child,
   ChildrenPage,
@@ -20,10 +20,10 @@ import type {
   SetResult,
   Stat,
   WriteResult,
-} from '../../base/api/results.js';
-import type { Origin } from '../shared/pipeline-operation.js';
-import { decodeText, ownBytes } from './znode-data.js';
-import { toBigint } from '../../base/zxid.js';
+} from '../../base/api/results.ts';
+import type { Origin } from '../shared/pipeline-operation.ts';
+import { decodeText, ownBytes } from './znode-data.ts';
+import { toBigint } from '../../base/zxid.ts';
 
 /** Narrows a reply to the expected kind. @throws {@link MalformedReply} */
 export function expectKind<K extends Reply['kind']>(

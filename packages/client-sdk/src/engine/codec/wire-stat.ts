@@ -1,7 +1,7 @@
 import type * as proto from '@zkl/protocol/lean';
 import type { Stat } from '@zkl/wire';
-import { MalformedReply } from '../cluster/unary-request.js';
-import { toZxid } from '../../base/zxid.js';
+import { MalformedReply } from '../cluster/unary-request.ts';
+import { toZxid } from '../../base/zxid.ts';
 
 /**
  * Converts a protobuf stat to the form used on the stream.

@@ -1,7 +1,7 @@
-import { badArguments, describeValue } from '../../base/options/validate.js';
-import { makeError } from '../../base/api/zkl-error.js';
-import type { DataInput } from '../../base/api/call-options.js';
-import { ByteSlab } from './byte-slab.js';
+import { badArguments, describeValue } from '../../base/options/validate.ts';
+import { makeError } from '../../base/api/zkl-error.ts';
+import type { DataInput } from '../../base/api/call-options.ts';
+import { ByteSlab } from './byte-slab.ts';
 
 const slab = new ByteSlab();
 const encoder = new TextEncoder();

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Diagnostics } from './background-diagnostics.js';
+import { Diagnostics } from './background-diagnostics.ts';
 
 test.each([
   { waitsFromStart: false, errorsAt: [600, 1_200], reported: [] },

@@ -5,12 +5,12 @@
  */
 
 import { callGuarded, LOGGERS_HINT, toLoggerAdapter, type LoggerAdapter } from '@zkl/wire/internal';
-import { bindContext } from '../../base/runtime/async-context.js';
-import type { ClientLogFields } from '../../base/api/client-options.js';
-import type { ZklError } from '../../base/api/zkl-error.js';
-import { badArguments, describeValue } from '../../base/options/validate.js';
-import { failureError, attemptsOfRead, isClusterWide, type Problem } from '../../transport/errors/call-failure.js';
-import { loggableError, messageOf } from '../../base/redaction/error-text.js';
+import { bindContext } from '../../base/runtime/async-context.ts';
+import type { ClientLogFields } from '../../base/api/client-options.ts';
+import type { ZklError } from '../../base/api/zkl-error.ts';
+import { badArguments, describeValue } from '../../base/options/validate.ts';
+import { failureError, attemptsOfRead, isClusterWide, type Problem } from '../../transport/errors/call-failure.ts';
+import { loggableError, messageOf } from '../../base/redaction/error-text.ts';
 
 /** Stands in for a missing logger. It receives only the warnings that must not be missed. */
 export type DefaultWarning = (message: string, event: string, cause: unknown) => void;

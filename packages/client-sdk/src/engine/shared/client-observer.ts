@@ -1,5 +1,5 @@
-import type { WatchStep } from '../../base/api/watch.js';
-import type { ObservedOperation, Operation } from './pipeline-operation.js';
+import type { WatchStep } from '../../base/api/watch.ts';
+import type { ObservedOperation, Operation } from './pipeline-operation.ts';
 
 /** One attempt of a scheduled job. */
 export interface ObservedRun {

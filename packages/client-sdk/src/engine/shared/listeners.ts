@@ -1,4 +1,4 @@
-import type { Diagnostics } from './background-diagnostics.js';
+import type { Diagnostics } from './background-diagnostics.ts';
 
 /** The application's listeners for one event. Each is guarded: see {@link Diagnostics.guard}. */
 export class Listeners<A extends unknown[]> {

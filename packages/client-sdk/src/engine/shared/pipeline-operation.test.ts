@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { Deadlines } from '../stream/deadlines.js';
-import { Operation, OperationList } from './pipeline-operation.js';
+import { Deadlines } from '../stream/deadlines.ts';
+import { Operation, OperationList } from './pipeline-operation.ts';
 
 afterEach(() => {
   vi.useRealTimers();

@@ -4,16 +4,16 @@
  */
 
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
-import { requireEndpoint, type EndpointAddress } from '../../base/options/endpoint-address.js';
-import { TokenSource } from '../../transport/credentials/token-source.js';
-import type { ClientObserver } from './client-observer.js';
-import { CLIENT_BOUNDS, type ClientBounds } from '../../base/options/client-bounds.js';
-import type { ClientOptions } from '../../base/api/client-options.js';
-import { parseConnectionString, QUERY_NAMES } from '../../base/options/connection-string.js';
-import { requirePath } from '../../base/options/path.js';
-import { badArguments, flag, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
-import { Diagnostics, type DefaultWarning } from './background-diagnostics.js';
-import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from '../work/shutdown-drain.js';
+import { requireEndpoint, type EndpointAddress } from '../../base/options/endpoint-address.ts';
+import { TokenSource } from '../../transport/credentials/token-source.ts';
+import type { ClientObserver } from './client-observer.ts';
+import { CLIENT_BOUNDS, type ClientBounds } from '../../base/options/client-bounds.ts';
+import type { ClientOptions } from '../../base/api/client-options.ts';
+import { parseConnectionString, QUERY_NAMES } from '../../base/options/connection-string.ts';
+import { requirePath } from '../../base/options/path.ts';
+import { badArguments, flag, onlyKnown, describeValue, integerOption } from '../../base/options/validate.ts';
+import { Diagnostics, type DefaultWarning } from './background-diagnostics.ts';
+import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from '../work/shutdown-drain.ts';
 
 /** The maximum number of configured endpoints. */
 const ENDPOINTS_MAX = 64;

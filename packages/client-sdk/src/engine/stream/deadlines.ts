@@ -1,5 +1,5 @@
-import type { Operation } from '../shared/pipeline-operation.js';
-import { enclosingTasks } from '../work/async-task-context.js';
+import type { Operation } from '../shared/pipeline-operation.ts';
+import { enclosingTasks } from '../work/async-task-context.ts';
 
 /** How much later than its deadline an operation may time out, in milliseconds. */
 const COARSENESS_MS = 5;

@@ -2,8 +2,8 @@ import { create, fromBinary, toBinary, type MessageInitShape } from '@bufbuild/p
 import { AttachRequestSchema, AttachResponseSchema } from '@zkl/protocol/lean';
 import { appendReply, ByteWriter } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { createClientOver } from '../../client/create-client-over.js';
-import type { Channel, ChannelStream, StreamListener } from '../../transport/channel/channel.js';
+import { createClientOver } from '../../client/create-client-over.ts';
+import type { Channel, ChannelStream, StreamListener } from '../../transport/channel/channel.ts';
 
 const FUTURE_ZXID = 9n << 32n;
 

@@ -8,11 +8,11 @@ import {
   ownRefusal,
   type CallAttempts,
   type Problem,
-} from '../../transport/errors/call-failure.js';
-import { toBigint } from '../../base/zxid.js';
-import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
-import type { Operation } from '../shared/pipeline-operation.js';
-import type { Refusal } from '../../transport/channel/channel.js';
+} from '../../transport/errors/call-failure.ts';
+import { toBigint } from '../../base/zxid.ts';
+import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.ts';
+import type { Operation } from '../shared/pipeline-operation.ts';
+import type { Refusal } from '../../transport/channel/channel.ts';
 
 /** The hint for a call that times out although its server is sending or receiving. */
 export const BEHIND_TRANSFER =

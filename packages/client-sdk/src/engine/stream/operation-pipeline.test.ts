@@ -1,9 +1,9 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { ClientOptions } from '../../base/api/client-options.js';
-import { INTERNALS } from '../../client/internals.js';
-import { startScripted, track, trackAbortable, trackWatch } from '../../testing/scripted-cluster.js';
-import { ABSENT, advance, DELETED, DONE, refused, WATCHING } from '../../testing/scripted-stream.js';
+import type { ClientOptions } from '../../base/api/client-options.ts';
+import { INTERNALS } from '../../client/internals.ts';
+import { startScripted, track, trackAbortable, trackWatch } from '../../testing/scripted-cluster.ts';
+import { ABSENT, advance, DELETED, DONE, refused, WATCHING } from '../../testing/scripted-stream.ts';
 
 const FUTURE_ZXID = 9n << 32n;
 

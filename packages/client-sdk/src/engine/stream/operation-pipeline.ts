@@ -17,14 +17,14 @@ import {
   refusalError,
   replacedError,
   type Problem,
-} from '../../transport/errors/call-failure.js';
-import type { Garbled, Refusal } from '../../transport/channel/channel.js';
-import type { CallOptions } from '../../base/api/call-options.js';
-import type { ZklError } from '../../base/api/zkl-error.js';
-import { requireTimeout, TIMEOUT_MS_MAX } from '../shared/resolve-options.js';
-import type { HistoryChange } from '../cluster/cluster-uuids.js';
-import { PendingCalls } from './pending-calls.js';
-import { StreamConnection } from './connection/stream-connection.js';
+} from '../../transport/errors/call-failure.ts';
+import type { Garbled, Refusal } from '../../transport/channel/channel.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import type { ZklError } from '../../base/api/zkl-error.ts';
+import { requireTimeout, TIMEOUT_MS_MAX } from '../shared/resolve-options.ts';
+import type { HistoryChange } from '../cluster/cluster-uuids.ts';
+import { PendingCalls } from './pending-calls.ts';
+import { StreamConnection } from './connection/stream-connection.ts';
 import {
   abortedError,
   BEHIND_TRANSFER,
@@ -35,34 +35,34 @@ import {
   endsSession,
   overloaded,
   toRefusal,
-} from './operation-errors.js';
-import { toZxid } from '../../base/zxid.js';
-import { SeenZxid } from './seen-zxid.js';
-import { helloOf } from './connection/make-hello.js';
-import type { StreamConnectionEvents, PipelineDependencies } from './connection/pipeline-dependencies.js';
-import { Exclusions } from './writes/exclusions.js';
-import { WriteIdentity } from './writes/write-identity.js';
-import { StreamWatches } from './watches/stream-watches.js';
-import type { StreamLockWaiters, Turn } from './connection/stream-lock-waiters.js';
-import { ExchangeStream } from './connection/exchange-stream.js';
+} from './operation-errors.ts';
+import { toZxid } from '../../base/zxid.ts';
+import { SeenZxid } from './seen-zxid.ts';
+import { helloOf } from './connection/make-hello.ts';
+import type { StreamConnectionEvents, PipelineDependencies } from './connection/pipeline-dependencies.ts';
+import { Exclusions } from './writes/exclusions.ts';
+import { WriteIdentity } from './writes/write-identity.ts';
+import { StreamWatches } from './watches/stream-watches.ts';
+import type { StreamLockWaiters, Turn } from './connection/stream-lock-waiters.ts';
+import { ExchangeStream } from './connection/exchange-stream.ts';
 import {
   controlOperation,
   noOperation,
   Operation,
   type OperationBody,
   type ToResult,
-} from '../shared/pipeline-operation.js';
-import { OperationQueue } from './operation-queue.js';
-import { OperationWriter } from './operation-writer.js';
-import { preferLeaderForWatch } from './connection/leader-affinity.js';
-import { WatchRequests } from './watches/watch-requests.js';
-import type { StreamWatch } from './watches/watch-registration.js';
-import { sizesOf, valueError } from './writes/size-limit-errors.js';
-import type { RetryRounds } from '../cluster/retry-rounds.js';
-import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.js';
-import { isInternalCall } from '../../base/call-markers/ignored-by-handovers.js';
-import { PipelineProgress } from './pipeline-progress.js';
-import type { WatchProgress } from './watches/watch-progress.js';
+} from '../shared/pipeline-operation.ts';
+import { OperationQueue } from './operation-queue.ts';
+import { OperationWriter } from './operation-writer.ts';
+import { preferLeaderForWatch } from './connection/leader-affinity.ts';
+import { WatchRequests } from './watches/watch-requests.ts';
+import type { StreamWatch } from './watches/watch-registration.ts';
+import { sizesOf, valueError } from './writes/size-limit-errors.ts';
+import type { RetryRounds } from '../cluster/retry-rounds.ts';
+import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.ts';
+import { isInternalCall } from '../../base/call-markers/ignored-by-handovers.ts';
+import { PipelineProgress } from './pipeline-progress.ts';
+import type { WatchProgress } from './watches/watch-progress.ts';
 
 /**
  * After a long outage, reconnection attempts can be a second apart. A new call waits at most this

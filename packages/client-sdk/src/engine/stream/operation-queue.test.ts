@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { controlOperation, Operation } from '../shared/pipeline-operation.js';
-import { OperationQueue } from './operation-queue.js';
-import { SharedWindow } from './shared-send-window.js';
+import { controlOperation, Operation } from '../shared/pipeline-operation.ts';
+import { OperationQueue } from './operation-queue.ts';
+import { SharedWindow } from './shared-send-window.ts';
 
 const LIMITS = {
   writesInFlightMax: 10,

@@ -1,7 +1,7 @@
-import type { ResolvedOptions } from '../shared/resolve-options.js';
-import { isTooLate } from '../cluster/too-late-to-retry.js';
-import { OperationList, type Operation } from '../shared/pipeline-operation.js';
-import { ResendPacer } from './resend-pacer.js';
+import type { ResolvedOptions } from '../shared/resolve-options.ts';
+import { isTooLate } from '../cluster/too-late-to-retry.ts';
+import { OperationList, type Operation } from '../shared/pipeline-operation.ts';
+import { ResendPacer } from './resend-pacer.ts';
 
 /** The maximum total size of the writes queued in the client, in bytes. */
 const WRITE_BYTES_QUEUED_MAX = 268_435_456;

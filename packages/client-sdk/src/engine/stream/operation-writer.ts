@@ -6,13 +6,13 @@ import {
   type ClientCommand,
   type SessionId,
 } from '@zkl/wire';
-import type { ZklError } from '../../base/api/zkl-error.js';
-import type { WriteIdentity } from './writes/write-identity.js';
-import type { Control, Operation } from '../shared/pipeline-operation.js';
-import type { Exclusions } from './writes/exclusions.js';
-import type { OperationQueue } from './operation-queue.js';
-import type { SeenZxid } from './seen-zxid.js';
-import { ANY_SIZE, sizeError } from './writes/size-limit-errors.js';
+import type { ZklError } from '../../base/api/zkl-error.ts';
+import type { WriteIdentity } from './writes/write-identity.ts';
+import type { Control, Operation } from '../shared/pipeline-operation.ts';
+import type { Exclusions } from './writes/exclusions.ts';
+import type { OperationQueue } from './operation-queue.ts';
+import type { SeenZxid } from './seen-zxid.ts';
+import { ANY_SIZE, sizeError } from './writes/size-limit-errors.ts';
 
 /** A buffer that has grown beyond this many bytes is released before a much smaller write. */
 const KEPT_BYTES_MAX = 1_048_576;

@@ -1,11 +1,11 @@
 import type { Reply } from '@zkl/wire';
-import { MalformedReply } from '../cluster/unary-request.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import { Deadlines } from './deadlines.js';
-import { attemptsOf } from './operation-errors.js';
-import type { Operation, Origin } from '../shared/pipeline-operation.js';
-import { malformedReplyError } from '../../transport/errors/call-failure.js';
-import { recaptureStack } from '../../base/api/zkl-error.js';
+import { MalformedReply } from '../cluster/unary-request.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import { Deadlines } from './deadlines.ts';
+import { attemptsOf } from './operation-errors.ts';
+import type { Operation, Origin } from '../shared/pipeline-operation.ts';
+import { malformedReplyError } from '../../transport/errors/call-failure.ts';
+import { recaptureStack } from '../../base/api/zkl-error.ts';
 
 /** The events that {@link PendingCalls} reports to its pipeline. */
 export interface PendingCallsEvents {

@@ -1,10 +1,10 @@
-import type { Operation } from '../shared/pipeline-operation.js';
-import { AbandonedWrites } from './writes/abandoned-writes.js';
-import type { WriteOrigins } from './writes/write-task-attribution.js';
-import type { OperationQueue } from './operation-queue.js';
-import { PendingWrites } from './writes/pending-writes.js';
-import { ReplyWaits, type Prober } from './reply-waits.js';
-import type { WatchProgress } from './watches/watch-progress.js';
+import type { Operation } from '../shared/pipeline-operation.ts';
+import { AbandonedWrites } from './writes/abandoned-writes.ts';
+import type { WriteOrigins } from './writes/write-task-attribution.ts';
+import type { OperationQueue } from './operation-queue.ts';
+import { PendingWrites } from './writes/pending-writes.ts';
+import { ReplyWaits, type Prober } from './reply-waits.ts';
+import type { WatchProgress } from './watches/watch-progress.ts';
 
 /** The work of the application in one client that a handover may have to wait for. */
 export class ClientActivity {

@@ -1,6 +1,6 @@
 import type { Zxid } from '@zkl/wire';
-import { isZklError } from '../../base/api/zkl-error.js';
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
 
 /** The pause after a probe has failed. */
 const PROBE_RETRY_MS = 1_000;

@@ -1,4 +1,4 @@
-import type { Operation } from '../shared/pipeline-operation.js';
+import type { Operation } from '../shared/pipeline-operation.ts';
 
 /** A write that was held back more often is paced, whatever the replies to it were. */
 const UNPACED_HOLDS_MAX = 2;

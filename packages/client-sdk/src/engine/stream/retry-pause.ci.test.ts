@@ -1,9 +1,9 @@
 // @module-tag stepped-clock
 import { expect, it, vi } from 'vitest';
-import { createClientOver } from '../../client/create-client-over.js';
-import { StreamServer } from '../../testing/fake-stream-server.js';
+import { createClientOver } from '../../client/create-client-over.ts';
+import { StreamServer } from '../../testing/fake-stream-server.ts';
 
-vi.mock('../../base/backoff.js', () => ({ backoffMs: () => 600_000 }));
+vi.mock('../../base/backoff.ts', () => ({ backoffMs: () => 600_000 }));
 
 it('a call in the pause after a long outage does not wait for the end of that pause', async () => {
   const server = new StreamServer();

@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { createClientOver } from '../../client/create-client-over.js';
-import { StreamServer } from '../../testing/fake-stream-server.js';
-import type { Caller } from '../caller.js';
+import { createClientOver } from '../../client/create-client-over.ts';
+import { StreamServer } from '../../testing/fake-stream-server.ts';
+import type { Caller } from '../caller.ts';
 
 it('settles a call that waited for the stream before a later one with the same reply message', async () => {
   const server = new StreamServer();

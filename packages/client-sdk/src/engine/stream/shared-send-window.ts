@@ -1,5 +1,5 @@
-import type { Operation } from '../shared/pipeline-operation.js';
-import { OperationQueue, type QueueLimits } from './operation-queue.js';
+import type { Operation } from '../shared/pipeline-operation.ts';
+import { OperationQueue, type QueueLimits } from './operation-queue.ts';
 
 /** As much as a server admits at a time. At 5 Mbit/s, a heartbeat waits 2.5 s behind it. */
 const BYTES_MAX = 1_572_864;

@@ -4,12 +4,12 @@
  */
 
 import { failSpan, quietly, telemetryProblem, type TelemetrySpan, type TelemetryTracer } from '@zkl/wire';
-import type { TelemetryOptions } from '../../base/api/telemetry-options.js';
-import { badArguments } from '../../base/options/validate.js';
-import type { Operation } from '../shared/pipeline-operation.js';
-import { ClientInstruments, LOCK_HOLD, LOCK_WAIT } from './client-instruments.js';
-import type { ClientObserver, ObservedRun } from '../shared/client-observer.js';
-import { Observation } from './span-metrics-recorder.js';
+import type { TelemetryOptions } from '../../base/api/telemetry-options.ts';
+import { badArguments } from '../../base/options/validate.ts';
+import type { Operation } from '../shared/pipeline-operation.ts';
+import { ClientInstruments, LOCK_HOLD, LOCK_WAIT } from './client-instruments.ts';
+import type { ClientObserver, ObservedRun } from '../shared/client-observer.ts';
+import { Observation } from './span-metrics-recorder.ts';
 
 /** Span options, with the numeric values of OpenTelemetry's `SpanKind`. */
 const INTERNAL = { kind: 0 };

@@ -1,8 +1,8 @@
 import { failSpan, quietly, type Reply, type TelemetrySpan, type Zxid } from '@zkl/wire';
-import { isZklError } from '../../base/api/zkl-error.js';
-import { toBigint } from '../../base/zxid.js';
-import type { ObservedOperation, Origin } from '../shared/pipeline-operation.js';
-import type { ClientInstruments, Ended } from './client-instruments.js';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { toBigint } from '../../base/zxid.ts';
+import type { ObservedOperation, Origin } from '../shared/pipeline-operation.ts';
+import type { ClientInstruments, Ended } from './client-instruments.ts';
 
 /** Records the span and the metrics of one call, lock wait or lock hold. */
 export class Observation implements ObservedOperation, Ended {

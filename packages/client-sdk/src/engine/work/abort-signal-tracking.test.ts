@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { closedError } from './shutdown-drain.js';
-import { SignalUse } from './abort-signal-tracking.js';
-import { beginTask, inTask, type Task } from './async-task-context.js';
+import { closedError } from './shutdown-drain.ts';
+import { SignalUse } from './abort-signal-tracking.ts';
+import { beginTask, inTask, type Task } from './async-task-context.ts';
 
 const LOSS = new Error('The lock was lost');
 

@@ -1,7 +1,7 @@
-import { isZklError } from '../../base/api/zkl-error.js';
-import { checkOnRead } from '../../base/signals/refresh-aborted-on-read.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import { enclosingTasks, interrupt, isRunning, type Task } from './async-task-context.js';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { checkOnRead } from '../../base/signals/refresh-aborted-on-read.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import { enclosingTasks, interrupt, isRunning, type Task } from './async-task-context.ts';
 
 export const INSPECT: unique symbol = Symbol.for('nodejs.util.inspect.custom');
 

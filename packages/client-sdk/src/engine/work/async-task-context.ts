@@ -1,6 +1,6 @@
 /** Tracks, by async context, in which of the application's functions the calling code runs. */
-import { createContextStorage, type ContextStorage } from '../../base/runtime/async-context.js';
-import { ifPermitted } from '../../base/runtime/try-node-api.js';
+import { createContextStorage, type ContextStorage } from '../../base/runtime/async-context.ts';
+import { ifPermitted } from '../../base/runtime/try-node-api.ts';
 
 /** How a task is asked to stop. */
 export interface StopRequest {

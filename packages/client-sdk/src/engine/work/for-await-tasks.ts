@@ -1,5 +1,5 @@
-import { enterTask, type Task } from './async-task-context.js';
-import type { Work } from './run-user-function.js';
+import { enterTask, type Task } from './async-task-context.ts';
+import type { Work } from './run-user-function.ts';
 
 /** Starts the task of the next loop body, if any. Call the result when the generator resumes. */
 export type StartBody = (work: Work) => (() => void) | undefined;

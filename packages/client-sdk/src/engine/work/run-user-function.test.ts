@@ -1,10 +1,10 @@
 import { inspect } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { makeError } from '../../base/api/zkl-error.js';
-import { closedError, Drain } from './shutdown-drain.js';
-import { withLoopTasks } from './for-await-tasks.js';
-import { beginTask, enclosingTasks, inTask, outsideTasks } from './async-task-context.js';
-import { continueInBackground, derivedSignal, hasEnded, Work, type Outcome } from './run-user-function.js';
+import { makeError } from '../../base/api/zkl-error.ts';
+import { closedError, Drain } from './shutdown-drain.ts';
+import { withLoopTasks } from './for-await-tasks.ts';
+import { beginTask, enclosingTasks, inTask, outsideTasks } from './async-task-context.ts';
+import { continueInBackground, derivedSignal, hasEnded, Work, type Outcome } from './run-user-function.ts';
 
 type Argument = { readonly token: bigint; readonly signal: AbortSignal };
 

@@ -22,12 +22,12 @@
  * its lock, and can take others, until it returns or its process exits. For an exit during these
  * steps, see `transport/node/flush-on-exit.ts`.
  */
-import { isZklError } from '../../base/api/zkl-error.js';
-import { ifPermitted } from '../../base/runtime/try-node-api.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import { callerInterruption, closedError, type Drain } from './shutdown-drain.js';
-import { INSPECT, SignalUse } from './abort-signal-tracking.js';
-import { enclosingTasks, type FunctionRun, type StopRequest, type Task } from './async-task-context.js';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { ifPermitted } from '../../base/runtime/try-node-api.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import { callerInterruption, closedError, type Drain } from './shutdown-drain.ts';
+import { INSPECT, SignalUse } from './abort-signal-tracking.ts';
+import { enclosingTasks, type FunctionRun, type StopRequest, type Task } from './async-task-context.ts';
 
 /** What a function runs under: a lock, a lease or a partition. */
 export interface Ownership extends StopRequest {

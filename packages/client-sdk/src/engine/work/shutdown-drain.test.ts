@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Diagnostics } from '../shared/background-diagnostics.js';
-import { callerInterruption, Drain } from './shutdown-drain.js';
-import { inTask, type Task } from './async-task-context.js';
+import { Diagnostics } from '../shared/background-diagnostics.ts';
+import { callerInterruption, Drain } from './shutdown-drain.ts';
+import { inTask, type Task } from './async-task-context.ts';
 
 const TIMEOUT_MS = 4_000;
 const steps = { release: vi.fn(() => Promise.resolve()), onOverdue: vi.fn() };

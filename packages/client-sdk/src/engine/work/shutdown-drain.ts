@@ -2,12 +2,12 @@
  * Tracks the running tasks of a client, and times its shutdown. `run-user-function.ts` describes
  * the steps.
  */
-import type { ClientLogFields } from '../../base/api/client-options.js';
-import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.js';
-import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.js';
-import { dispose } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import { beginTask, enclosingTasks, HAS_ASYNC_CONTEXT, interrupt, inTask, type Task } from './async-task-context.js';
+import type { ClientLogFields } from '../../base/api/client-options.ts';
+import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.ts';
+import { backgroundTimeout, ProcessHold } from '../../base/runtime/keep-process-alive.ts';
+import { dispose } from '../../base/signals/join-signals.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import { beginTask, enclosingTasks, HAS_ASYNC_CONTEXT, interrupt, inTask, type Task } from './async-task-context.ts';
 
 /** Well below the 10 s after which Docker kills a process. */
 export const DRAIN_TIMEOUT_MS_DEFAULT = 5_000;

@@ -1,5 +1,5 @@
 import type { CheckDataResponse, Diagnostics } from '@zkl/protocol/lean-inspect';
-import type { Note } from '../overview-types.js';
+import type { Note } from '../overview-types.ts';
 
 /** What a server reports only in an overview. */
 export interface ServerReport {

@@ -1,6 +1,6 @@
 import { Role } from '@zkl/protocol/lean';
 import { expect, it } from 'vitest';
-import { lostLeadershipsOf } from './leader-step-downs.js';
+import { lostLeadershipsOf } from './leader-step-downs.ts';
 
 it.each([
   ['a leader that was cut off', Role.LEADING, Role.LOOKING, 'the quorum is silent', 0, 1],

@@ -1,6 +1,6 @@
 import { Role } from '@zkl/protocol/lean';
 import type { RoleChange } from '@zkl/protocol/lean-inspect';
-import { THRESHOLDS } from './thresholds.js';
+import { THRESHOLDS } from './thresholds.ts';
 
 const PLANNED = ['stopping', 'the counter of this epoch is used up'];
 

@@ -1,4 +1,4 @@
-import type { KeepLatest, Layout } from '../internal/znode-layout.js';
+import type { KeepLatest, Layout } from '../internal/znode-layout.ts';
 
 /** Nothing tells a claim from the application's own TTL znodes, so this is the policy of all. */
 const TTL_ZNODE: KeepLatest = {

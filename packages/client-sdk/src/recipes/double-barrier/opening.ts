@@ -1,8 +1,8 @@
 import { formatEntryName, nextEntryNumber, parseEntryName } from '@zkl/wire/internal';
-import type { WatchEvent } from '../../base/api/watch.js';
-import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.js';
-import { listEntries, readState, untilChange, type Awaited, type BarrierCall, type State } from './state.js';
-import { MARK, MEMBERS, OPEN, PREFIX } from './znode-layout.js';
+import type { WatchEvent } from '../../base/api/watch.ts';
+import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.ts';
+import { listEntries, readState, untilChange, type Awaited, type BarrierCall, type State } from './state.ts';
+import { MARK, MEMBERS, OPEN, PREFIX } from './znode-layout.ts';
 
 /**
  * Does a participant's part to open the barrier, and waits until it must read the state again.

@@ -6,14 +6,14 @@
  * a job that was restarted as a whole. The entries of crashed participants outlast them, so only a
  * live participant can tell which: it answers a call by setting `open`, which admits all entries.
  */
-import type { Stat } from '../../base/api/results.js';
-import type { WatchEvent } from '../../base/api/watch.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import { outsideTasks } from '../../engine/work/async-task-context.js';
-import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
-import { Contender } from '../lock-queue/contender.js';
-import { listEntries, readState, untilChange, type BarrierCall, type State } from './state.js';
-import { CALL, MARK, MEMBERS, OPEN, WAITING } from './znode-layout.js';
+import type { Stat } from '../../base/api/results.ts';
+import type { WatchEvent } from '../../base/api/watch.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import { outsideTasks } from '../../engine/work/async-task-context.ts';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
+import { Contender } from '../lock-queue/contender.ts';
+import { listEntries, readState, untilChange, type BarrierCall, type State } from './state.ts';
+import { CALL, MARK, MEMBERS, OPEN, WAITING } from './znode-layout.ts';
 
 /** Admits those who join the round, until the result is aborted or the session ends. */
 export function admitLatecomers({ session, path }: BarrierCall, { czxid, mzxid }: Stat): AbortController {

@@ -1,15 +1,15 @@
 /** Reads of a barrier's znodes, and waits for their next change. */
-import type { Child, Stat } from '../../base/api/results.js';
-import type { WatchEvent, WatchOptions } from '../../base/api/watch.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import type { Session } from '../../client/api/session.js';
-import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
-import { pause } from '../internal/retry.js';
-import { untilEvent } from '../internal/until-aborted.js';
-import { contenderOf } from '../lock-queue/entries-ahead.js';
-import { MEMBERS, OPEN } from './znode-layout.js';
+import type { Child, Stat } from '../../base/api/results.ts';
+import type { WatchEvent, WatchOptions } from '../../base/api/watch.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import type { Session } from '../../client/api/session.ts';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
+import { pause } from '../internal/retry.ts';
+import { untilEvent } from '../internal/until-aborted.ts';
+import { contenderOf } from '../lock-queue/entries-ahead.ts';
+import { MEMBERS, OPEN } from './znode-layout.ts';
 
 const POLL_MS = 1_000;
 

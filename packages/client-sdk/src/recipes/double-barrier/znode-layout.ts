@@ -1,5 +1,5 @@
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { type Layout, NEVER, parentOf } from '../internal/znode-layout.js';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { type Layout, NEVER, parentOf } from '../internal/znode-layout.ts';
 
 /** These follow the barrier's path: the parent of its participants, and the start of a round. */
 export const MEMBERS = '/members';

@@ -1,5 +1,5 @@
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { type KeepLatest, type Layout, parentOf, type ZnodeValue, type ZnodeChange } from '../internal/znode-layout.js';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { type KeepLatest, type Layout, parentOf, type ZnodeValue, type ZnodeChange } from '../internal/znode-layout.ts';
 
 /** Follows the path of a fenced znode. That child has the highest fencing token. */
 export const TOKEN = '/token';

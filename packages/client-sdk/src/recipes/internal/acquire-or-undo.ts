@@ -1,5 +1,5 @@
-import { onAbort } from '../../base/signals/on-abort.js';
-import type { Drain } from '../../engine/work/shutdown-drain.js';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import type { Drain } from '../../engine/work/shutdown-drain.ts';
 
 /**
  * Acquires something that would outlive the client, such as a lease. If the signal is aborted

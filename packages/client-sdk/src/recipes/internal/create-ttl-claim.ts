@@ -1,10 +1,10 @@
-import type { Calls } from '../../client/api/calls.js';
-import type { CreateOptions } from '../../base/api/call-options.js';
-import type { CreateResult } from '../../base/api/results.js';
-import type { CallOptions } from '../../base/api/call-options.js';
-import { WITH_CONTAINERS } from '../../base/call-markers/with-containers.js';
-import { recipeWrite } from './handover.js';
-import { withParent } from './ownership/own-znode.js';
+import type { Calls } from '../../client/api/calls.ts';
+import type { CreateOptions } from '../../base/api/call-options.ts';
+import type { CreateResult } from '../../base/api/results.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { WITH_CONTAINERS } from '../../base/call-markers/with-containers.ts';
+import { recipeWrite } from './handover.ts';
+import { withParent } from './ownership/own-znode.ts';
 
 /** Creates a TTL znode unless it already exists, along with any missing ancestors. */
 export async function createClaim(

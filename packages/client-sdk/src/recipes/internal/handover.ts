@@ -1,8 +1,8 @@
 /** The two waits of `engine/handover.ts`, for the client, session or wrapper that a recipe has. */
-import { ifPermitted } from '../../base/runtime/try-node-api.js';
-import { dispose } from '../../base/signals/join-signals.js';
-import type { HandoverOptions } from '../../engine/handover.js';
-import { internalsOf } from './internals-of.js';
+import { ifPermitted } from '../../base/runtime/try-node-api.ts';
+import { dispose } from '../../base/signals/join-signals.ts';
+import type { HandoverOptions } from '../../engine/handover.ts';
+import { internalsOf } from './internals-of.ts';
 
 /** Calls `write`, which hands work on, once the client's earlier writes are confirmed. */
 export function handOver<T>(

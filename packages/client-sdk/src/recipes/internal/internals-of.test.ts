@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
 import manifest from '../../../package.json' with { type: 'json' };
-import type { Session } from '../../client/api/session.js';
-import { RELEASE } from '../../client/internals.js';
-import { fakeInternals } from '../../testing/fake-internals.js';
-import { internalsOf, openSessionOf } from './internals-of.js';
+import type { Session } from '../../client/api/session.ts';
+import { RELEASE } from '../../client/internals.ts';
+import { fakeInternals } from '../../testing/fake-internals.ts';
+import { internalsOf, openSessionOf } from './internals-of.ts';
 
 const KEY = Symbol.for('zkl.internals');
 

@@ -2,11 +2,11 @@
  * Finds the {@link Internals} behind the first argument of a recipe. That need not be the client
  * itself: the declared types allow an object with just a few of its methods.
  */
-import { ifPermitted } from '../../base/runtime/try-node-api.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import type { Client } from '../../client/api/client.js';
-import type { Session, SessionOptions } from '../../client/api/session.js';
+import { ifPermitted } from '../../base/runtime/try-node-api.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import type { Client } from '../../client/api/client.ts';
+import type { Session, SessionOptions } from '../../client/api/session.ts';
 import {
   INTERNALS,
   otherReleaseError,
@@ -15,10 +15,10 @@ import {
   type Internals,
   type OnInternalsOption,
   type SessionInternals,
-} from '../../client/internals.js';
-import { Diagnostics } from '../../engine/shared/background-diagnostics.js';
-import { TIMEOUT_MS_DEFAULT } from '../../engine/shared/resolve-options.js';
-import { Drain } from '../../engine/work/shutdown-drain.js';
+} from '../../client/internals.ts';
+import { Diagnostics } from '../../engine/shared/background-diagnostics.ts';
+import { TIMEOUT_MS_DEFAULT } from '../../engine/shared/resolve-options.ts';
+import { Drain } from '../../engine/work/shutdown-drain.ts';
 
 type Carrier = object & { readonly [INTERNALS]?: Internals; transaction?(): Carrier };
 

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { badArguments } from '../../base/options/validate.js';
-import type { Session } from '../../client/api/session.js';
-import { closedError } from '../../engine/work/shutdown-drain.js';
-import { createReadyPromise } from './ready-promise.js';
+import { badArguments } from '../../base/options/validate.ts';
+import type { Session } from '../../client/api/session.ts';
+import { closedError } from '../../engine/work/shutdown-drain.ts';
+import { createReadyPromise } from './ready-promise.ts';
 
 const REFUSED = badArguments('The session timeout is not granted', 'Ask for less');
 

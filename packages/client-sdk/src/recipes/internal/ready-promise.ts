@@ -1,5 +1,5 @@
-import { isZklError } from '../../base/api/zkl-error.js';
-import type { Session } from '../../client/api/session.js';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import type { Session } from '../../client/api/session.ts';
 
 /** The promise `ready` of a recipe that runs in the background. */
 export interface Readiness {

@@ -1,11 +1,11 @@
-import type { Mirror } from '../../base/api/mirror.js';
-import type { Calls } from '../../client/api/calls.js';
-import type { Client } from '../../client/api/client.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import type { Session, SessionOptions } from '../../client/api/session.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import { diagnosticsOf, drainOf, openSessionOf } from './internals-of.js';
+import type { Mirror } from '../../base/api/mirror.ts';
+import type { Calls } from '../../client/api/calls.ts';
+import type { Client } from '../../client/api/client.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import type { Session, SessionOptions } from '../../client/api/session.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import { diagnosticsOf, drainOf, openSessionOf } from './internals-of.ts';
 
 /** The delay between failed attempts, in milliseconds. */
 const PAUSE_MS = 250;

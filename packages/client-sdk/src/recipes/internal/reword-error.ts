@@ -1,5 +1,5 @@
-import { isZklError, makeError } from '../../base/api/zkl-error.js';
-import { errorPartsOf } from '../../transport/errors/error-parts.js';
+import { isZklError, makeError } from '../../base/api/zkl-error.ts';
+import { errorPartsOf } from '../../transport/errors/error-parts.ts';
 
 /**
  * Rewords the refusal of a recipe's write for the application, which has made no transaction and

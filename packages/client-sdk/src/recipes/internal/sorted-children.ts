@@ -1,4 +1,4 @@
-import type { Mirror, MirrorNode } from '../../base/api/mirror.js';
+import type { Mirror, MirrorNode } from '../../base/api/mirror.ts';
 
 /** The children of a mirror's root among `paths`, by name. A deleted child has no znode. */
 export function childrenAmong(mirror: Mirror, paths?: readonly string[]): [string, MirrorNode | undefined][] {

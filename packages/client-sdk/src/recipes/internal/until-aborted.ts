@@ -1,12 +1,12 @@
-import { checkCallOptions } from '../../base/options/call-arguments.js';
-import { isZklError, recaptureStack, waitTimeout } from '../../base/api/zkl-error.js';
-import { badArguments, describeValue } from '../../base/options/validate.js';
-import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import type { Watch, WatchEvent } from '../../base/api/watch.js';
-import { drainOf, internalsOf } from './internals-of.js';
-import type { CallOptions } from '../../base/api/call-options.js';
-import { closedError, type Wait } from '../../engine/work/shutdown-drain.js';
+import { checkCallOptions } from '../../base/options/call-arguments.ts';
+import { isZklError, recaptureStack, waitTimeout } from '../../base/api/zkl-error.ts';
+import { badArguments, describeValue } from '../../base/options/validate.ts';
+import { JoinedSignal, dispose } from '../../base/signals/join-signals.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import type { Watch, WatchEvent } from '../../base/api/watch.ts';
+import { drainOf, internalsOf } from './internals-of.ts';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { closedError, type Wait } from '../../engine/work/shutdown-drain.ts';
 
 /**
  * Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. The

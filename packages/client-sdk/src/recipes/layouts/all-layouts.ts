@@ -1,12 +1,12 @@
-import { claimLayout } from '../claim/znode-layout.js';
-import { doubleBarrierLayout } from '../double-barrier/znode-layout.js';
-import { fencingLayout } from '../fencing/znode-layout.js';
-import { isBareContainer } from '../leader-election/znode-layout.js';
-import { partitionsLayout } from '../partitions/znode-layout.js';
-import { queueLayout } from '../queue/znode-layout.js';
-import { runOnceLayout } from '../run-once/znode-layout.js';
-import { scheduleLayout } from '../schedule/znode-layout.js';
-import { type Layout, NEVER, type ZnodeVersion } from '../internal/znode-layout.js';
+import { claimLayout } from '../claim/znode-layout.ts';
+import { doubleBarrierLayout } from '../double-barrier/znode-layout.ts';
+import { fencingLayout } from '../fencing/znode-layout.ts';
+import { isBareContainer } from '../leader-election/znode-layout.ts';
+import { partitionsLayout } from '../partitions/znode-layout.ts';
+import { queueLayout } from '../queue/znode-layout.ts';
+import { runOnceLayout } from '../run-once/znode-layout.ts';
+import { scheduleLayout } from '../schedule/znode-layout.ts';
+import { type Layout, NEVER, type ZnodeVersion } from '../internal/znode-layout.ts';
 
 /** The locks of the package `@zkl/redlock`, whose holders may have ended. */
 const redlockLayout: Layout = (path, _, mark) => {

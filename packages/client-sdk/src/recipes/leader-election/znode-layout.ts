@@ -1,5 +1,5 @@
-import { decodeText } from '../../engine/codec/znode-data.js';
-import type { ZnodeVersion } from '../internal/znode-layout.js';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import type { ZnodeVersion } from '../internal/znode-layout.ts';
 
 /** The value of an election's container, by which tools tell it from that of a lock. */
 export const ELECTION_DATA = 'election';

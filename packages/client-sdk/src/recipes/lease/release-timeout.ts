@@ -1,8 +1,8 @@
-import { makeError, type ZklError } from '../../base/api/zkl-error.js';
-import { JoinedSignal } from '../../base/signals/join-signals.js';
-import type { Caller } from '../../engine/caller.js';
-import { deadlineError } from '../../transport/errors/call-failure.js';
-import { untilAborted } from '../internal/until-aborted.js';
+import { makeError, type ZklError } from '../../base/api/zkl-error.ts';
+import { JoinedSignal } from '../../base/signals/join-signals.ts';
+import type { Caller } from '../../engine/caller.ts';
+import { deadlineError } from '../../transport/errors/call-failure.ts';
+import { untilAborted } from '../internal/until-aborted.ts';
 
 /**
  * Applies the timeout of `releaseLease` to a release that waits for earlier writes. It ends only

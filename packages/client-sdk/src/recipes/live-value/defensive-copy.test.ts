@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ProtectedValue } from './defensive-copy.js';
+import { ProtectedValue } from './defensive-copy.ts';
 
 const sample = () => ({
   list: [2, 1],

@@ -1,4 +1,4 @@
-import { isRecord } from '../../client/typed-znode/value-shape.js';
+import { isRecord } from '../../client/typed-znode/value-shape.ts';
 
 /** The most keys, values and bytes that are compared at each read. */
 const COMPARED_MAX = 1_000;

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { makeError } from '../../base/api/zkl-error.js';
-import type { Client } from '../../client/api/client.js';
-import { jsonCodec } from '../../client/typed-znode/codec.js';
-import { LiveWriter } from './live-writer.js';
+import { makeError } from '../../base/api/zkl-error.ts';
+import type { Client } from '../../client/api/client.ts';
+import { jsonCodec } from '../../client/typed-znode/codec.ts';
+import { LiveWriter } from './live-writer.ts';
 
 type Pair = Readonly<Record<'a' | 'b', number>>;
 

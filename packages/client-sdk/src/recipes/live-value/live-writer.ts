@@ -1,12 +1,12 @@
-import type { CallOptions } from '../../base/api/call-options.js';
-import type { GetResult } from '../../base/api/results.js';
-import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
-import { badArguments, describeValue } from '../../base/options/validate.js';
-import type { Client } from '../../client/api/client.js';
-import { convert, encodeEdit, type Codec } from '../../client/typed-znode/codec.js';
-import type { UpdateResult } from '../../client/typed-znode/typed-node.js';
-import { sharedDeadline, updateZnode } from '../../client/typed-znode/update-znode.js';
-import { deepCopy } from './defensive-copy.js';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import type { GetResult } from '../../base/api/results.ts';
+import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.ts';
+import { badArguments, describeValue } from '../../base/options/validate.ts';
+import type { Client } from '../../client/api/client.ts';
+import { convert, encodeEdit, type Codec } from '../../client/typed-znode/codec.ts';
+import type { UpdateResult } from '../../client/typed-znode/typed-node.ts';
+import { sharedDeadline, updateZnode } from '../../client/typed-znode/update-znode.ts';
+import { deepCopy } from './defensive-copy.ts';
 
 /** The writes of one live value. Each reads the znode first, so that it knows what it replaces. */
 export class LiveWriter<T> {

@@ -1,19 +1,19 @@
 /** Asks the holders and waiters of a lock to stop: see `entry-cancellation.ts`. */
-import type { CallOptions } from '../../base/api/call-options.js';
-import type { ChangeEvent } from '../../base/api/watch.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
-import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
-import { requirePath } from '../../base/options/path.js';
-import { badArguments, describeValue, flag } from '../../base/options/validate.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import type { Calls } from '../../client/api/calls.js';
-import { requireTimeout } from '../../engine/shared/resolve-options.js';
-import { diagnosticsOf } from '../internal/internals-of.js';
-import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
-import { failAs } from '../internal/reword-error.js';
-import { contenderOf } from './entries-ahead.js';
-import type { Entry } from './queue-front.js';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import type { ChangeEvent } from '../../base/api/watch.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
+import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.ts';
+import { requirePath } from '../../base/options/path.ts';
+import { badArguments, describeValue, flag } from '../../base/options/validate.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import type { Calls } from '../../client/api/calls.ts';
+import { requireTimeout } from '../../engine/shared/resolve-options.ts';
+import { diagnosticsOf } from '../internal/internals-of.ts';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
+import { failAs } from '../internal/reword-error.ts';
+import { contenderOf } from './entries-ahead.ts';
+import type { Entry } from './queue-front.ts';
 
 type Via = Parameters<typeof cancelLock>[0];
 

@@ -1,9 +1,9 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import type { TurnReply } from '@zkl/wire';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-lock-queue.js';
-import { Contender, acquireIfFree, untilFirst, type QueueOptions } from './contender.js';
-import { QUEUE_PAGE_SIZE } from './entries-ahead.js';
+import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-lock-queue.ts';
+import { Contender, acquireIfFree, untilFirst, type QueueOptions } from './contender.ts';
+import { QUEUE_PAGE_SIZE } from './entries-ahead.ts';
 
 const LOCK: QueueOptions = { parentPath: QUEUE_PATH, prefix: 'lock-', isParentRequired: true };
 const READ: QueueOptions = { ...LOCK, prefix: 'read-', waitsFor: (prefix) => prefix !== 'read-' };

@@ -1,32 +1,32 @@
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
-import { isZklError, makeError } from '../../base/api/zkl-error.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import { toBigint } from '../../base/zxid.js';
-import type { HandoverOptions } from '../../engine/handover.js';
-import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
-import type { Session } from '../../client/api/session.js';
-import { SessionHolding, type AcquireOptions } from '../internal/ownership/holding.js';
-import { observedHolding, observedWait } from './lock-telemetry.js';
+import { isZklError, makeError } from '../../base/api/zkl-error.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import { toBigint } from '../../base/zxid.ts';
+import type { HandoverOptions } from '../../engine/handover.ts';
+import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.ts';
+import type { Session } from '../../client/api/session.ts';
+import { SessionHolding, type AcquireOptions } from '../internal/ownership/holding.ts';
+import { observedHolding, observedWait } from './lock-telemetry.ts';
 import {
   releaseZnode,
   releaseZnodes,
   RECIPE_CALL_OPTIONS,
   sendNow,
   type OwnZnode,
-} from '../internal/ownership/own-znode.js';
-import { DeletionWatch, type OnLoss, type SetListener } from '../internal/ownership/deletion-watch.js';
-import { QUEUE_PAGE_SIZE, EntriesAhead, type Ahead } from './entries-ahead.js';
-import { cancelEarlier } from './cancel-lock.js';
-import { EntryCancellation } from './entry-cancellation.js';
-import type { Preemption } from './preemption.js';
-import { readFront, type Front } from './queue-front.js';
-import { trackHolder, trackWait, type HolderKind } from './self-deadlock.js';
-import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.js';
-import { waitLimitOf, untilAborted } from '../internal/until-aborted.js';
-import { closedError } from '../../engine/work/shutdown-drain.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
-import { drainOf } from '../internal/internals-of.js';
-import { afterHandovers, handOver, takeOver } from '../internal/handover.js';
+} from '../internal/ownership/own-znode.ts';
+import { DeletionWatch, type OnLoss, type SetListener } from '../internal/ownership/deletion-watch.ts';
+import { QUEUE_PAGE_SIZE, EntriesAhead, type Ahead } from './entries-ahead.ts';
+import { cancelEarlier } from './cancel-lock.ts';
+import { EntryCancellation } from './entry-cancellation.ts';
+import type { Preemption } from './preemption.ts';
+import { readFront, type Front } from './queue-front.ts';
+import { trackHolder, trackWait, type HolderKind } from './self-deadlock.ts';
+import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.ts';
+import { waitLimitOf, untilAborted } from '../internal/until-aborted.ts';
+import { closedError } from '../../engine/work/shutdown-drain.ts';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
+import { drainOf } from '../internal/internals-of.ts';
+import { afterHandovers, handOver, takeOver } from '../internal/handover.ts';
 
 /** The queue to join, and the entries to wait for. */
 export interface QueueOptions extends EntryOptions {

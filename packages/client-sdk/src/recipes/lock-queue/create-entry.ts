@@ -1,15 +1,15 @@
-import type { Session } from '../../client/api/session.js';
-import type { Stat } from '../../base/api/results.js';
-import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.js';
-import { internalsOf } from '../internal/internals-of.js';
-import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.js';
-import { explainMissing, ancestorsOf, RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.js';
+import type { Session } from '../../client/api/session.ts';
+import type { Stat } from '../../base/api/results.ts';
+import type { Transaction, TransactionResult } from '../../base/api/transaction.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.ts';
+import { internalsOf } from '../internal/internals-of.ts';
+import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.ts';
+import { explainMissing, ancestorsOf, RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.ts';
 import { parseEntryName } from '@zkl/wire/internal';
-import type { QueueEntry } from './entries-ahead.js';
-import type { Front } from './queue-front.js';
-import { rewordError } from '../internal/reword-error.js';
+import type { QueueEntry } from './entries-ahead.ts';
+import type { Front } from './queue-front.ts';
+import { rewordError } from '../internal/reword-error.ts';
 
 /** Describes the queue entry to create. */
 export interface EntryOptions {

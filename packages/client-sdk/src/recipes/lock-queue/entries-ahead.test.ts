@@ -1,8 +1,8 @@
 import { parseEntryName } from '@zkl/wire/internal';
 import { expect, it, vi } from 'vitest';
-import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-lock-queue.js';
-import { EntriesAhead } from './entries-ahead.js';
-import { readFront } from './queue-front.js';
+import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-lock-queue.ts';
+import { EntriesAhead } from './entries-ahead.ts';
+import { readFront } from './queue-front.ts';
 
 /** Consecutive children with one prefix. Those with `gone-` are deleted, which leaves a gap. */
 type Run = readonly [prefix: string, count: number];

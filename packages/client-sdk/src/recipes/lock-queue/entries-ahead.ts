@@ -1,7 +1,7 @@
 import { formatEntryName, lockEntryOf, parseEntryName, type EntryName } from '@zkl/wire/internal';
-import type { Child, ChildrenPage, Stat } from '../../base/api/results.js';
-import type { Session } from '../../client/api/session.js';
-import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.js';
+import type { Child, ChildrenPage, Stat } from '../../base/api/results.ts';
+import type { Session } from '../../client/api/session.ts';
+import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.ts';
 
 /** The page size for listing a queue. Most queues fit into one page. */
 export const QUEUE_PAGE_SIZE = 64;

@@ -6,11 +6,11 @@
  *   owner that does not watch its entry yet finds it later. A write of other data is no request.
  * - The confirmation is two such writes in one transaction, which nothing else makes.
  */
-import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
-import type { Session } from '../../client/api/session.js';
-import { CancelWatch, type Cancellable } from '../internal/ownership/cancel-watch.js';
-import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.js';
-import type { EntryOptions } from './create-entry.js';
+import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.ts';
+import type { Session } from '../../client/api/session.ts';
+import { CancelWatch, type Cancellable } from '../internal/ownership/cancel-watch.ts';
+import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.ts';
+import type { EntryOptions } from './create-entry.ts';
 
 const reasons = new WeakSet<ZklError>();
 

@@ -1,11 +1,11 @@
-import type { CallOptions } from '../../base/api/call-options.js';
-import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
-import { requirePath } from '../../base/options/path.js';
-import type { Client } from '../../client/api/client.js';
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { requireTimeout } from '../../engine/shared/resolve-options.js';
-import { diagnosticsOf } from '../internal/internals-of.js';
-import { readFront, type Front } from './queue-front.js';
+import type { CallOptions } from '../../base/api/call-options.ts';
+import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.ts';
+import { requirePath } from '../../base/options/path.ts';
+import type { Client } from '../../client/api/client.ts';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { requireTimeout } from '../../engine/shared/resolve-options.ts';
+import { diagnosticsOf } from '../internal/internals-of.ts';
+import { readFront, type Front } from './queue-front.ts';
 
 /** The largest page that a server returns. */
 const PAGE_SIZE_MAX = 10_000;

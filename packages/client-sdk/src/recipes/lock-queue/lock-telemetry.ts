@@ -1,6 +1,6 @@
-import type { Session } from '../../client/api/session.js';
-import { RELEASED_REASON, type SessionHolding } from '../internal/ownership/holding.js';
-import { internalsOf } from '../internal/internals-of.js';
+import type { Session } from '../../client/api/session.ts';
+import { RELEASED_REASON, type SessionHolding } from '../internal/ownership/holding.ts';
+import { internalsOf } from '../internal/internals-of.ts';
 
 /** Reports the wait for a lock to the client's telemetry, if it has any. */
 export function observedWait<T>(session: Session, path: string, acquired: Promise<T>): Promise<T> {

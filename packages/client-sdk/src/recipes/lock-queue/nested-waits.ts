@@ -8,13 +8,13 @@
  */
 import { SessionService, type LockCycle } from '@zkl/protocol/lean';
 import { DEADLOCK_MS, WAIT_REPORT, waitSizeOf } from '@zkl/wire/internal';
-import { isZklError } from '../../base/api/zkl-error.js';
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
-import { dispose } from '../../base/signals/join-signals.js';
-import type { Session } from '../../client/api/session.js';
-import type { Caller } from '../../engine/caller.js';
-import { enclosingTasks, outsideTasks, type Task } from '../../engine/work/async-task-context.js';
-import { internalsOf } from '../internal/internals-of.js';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
+import { dispose } from '../../base/signals/join-signals.ts';
+import type { Session } from '../../client/api/session.ts';
+import type { Caller } from '../../engine/caller.ts';
+import { enclosingTasks, outsideTasks, type Task } from '../../engine/work/async-task-context.ts';
+import { internalsOf } from '../internal/internals-of.ts';
 
 /** The pause after a refusal that will last, such as that of a server of an earlier release. */
 const REFUSED_MS = 60_000;

@@ -1,7 +1,7 @@
 import { parseEntryName } from '@zkl/wire/internal';
-import { makeError, type ZklError } from '../../base/api/zkl-error.js';
-import type { Session } from '../../client/api/session.js';
-import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.js';
+import { makeError, type ZklError } from '../../base/api/zkl-error.ts';
+import type { Session } from '../../client/api/session.ts';
+import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.ts';
 
 /**
  * Keeps a preempting call from running after a newer one. A call that has lost its entry cannot be

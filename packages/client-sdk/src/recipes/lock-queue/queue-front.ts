@@ -1,11 +1,11 @@
 /** Reads of a queue by a client that has no entry in it. */
 import { nextEntryNumber } from '@zkl/wire/internal';
-import type { ChildrenOptions } from '../../base/api/call-options.js';
-import type { Child, Stat } from '../../base/api/results.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import type { Session } from '../../client/api/session.js';
-import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
-import { AFTER_DIGITS, canSkip, contenderOf, QUEUE_PAGE_SIZE, type QueueEntry } from './entries-ahead.js';
+import type { ChildrenOptions } from '../../base/api/call-options.ts';
+import type { Child, Stat } from '../../base/api/results.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import type { Session } from '../../client/api/session.ts';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
+import { AFTER_DIGITS, canSkip, contenderOf, QUEUE_PAGE_SIZE, type QueueEntry } from './entries-ahead.ts';
 
 /** The queue entry of a contender. */
 export interface Entry extends QueueEntry, Child {

@@ -8,12 +8,12 @@
  * Whether a `withPermit` inside another is stuck depends on what all other holders do, so that case
  * is left to `nested-waits.ts`.
  */
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
-import { dispose } from '../../base/signals/join-signals.js';
-import type { Session } from '../../client/api/session.js';
-import type { Diagnostics } from '../../engine/shared/background-diagnostics.js';
-import { enclosingTasks, isRunning, type Task } from '../../engine/work/async-task-context.js';
-import { internalsOf } from '../internal/internals-of.js';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
+import { dispose } from '../../base/signals/join-signals.ts';
+import type { Session } from '../../client/api/session.ts';
+import type { Diagnostics } from '../../engine/shared/background-diagnostics.ts';
+import { enclosingTasks, isRunning, type Task } from '../../engine/work/async-task-context.ts';
+import { internalsOf } from '../internal/internals-of.ts';
 
 /** Whether the application holds a lock for the time of a function, or until it calls `release`. */
 export type HolderKind = 'function' | 'handle';

@@ -1,21 +1,21 @@
 /** What `withLock` and `withPermit` share. */
-import { makeError, type ZklError } from '../../base/api/zkl-error.js';
-import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
-import { requirePath } from '../../base/options/path.js';
-import { badArguments, flag, describeValue } from '../../base/options/validate.js';
-import type { Client } from '../../client/api/client.js';
-import type { Session } from '../../client/api/session.js';
-import { enclosingTasks, inTask } from '../../engine/work/async-task-context.js';
-import { Work, type Outcome } from '../../engine/work/run-user-function.js';
-import { trackNestedWait } from './nested-waits.js';
-import { lostError } from './contender.js';
-import { isLockCancellation } from './entry-cancellation.js';
-import { Preemption } from './preemption.js';
-import { deferCleanup } from '../internal/defer-cleanup.js';
-import type { AcquireOptions, Holding, SessionHolding } from '../internal/ownership/holding.js';
-import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
-import { refreshFor, SessionUse, type SharedSessionOptions } from '../internal/sessions/shared-session.js';
-import { waitLimitOf } from '../internal/until-aborted.js';
+import { makeError, type ZklError } from '../../base/api/zkl-error.ts';
+import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.ts';
+import { requirePath } from '../../base/options/path.ts';
+import { badArguments, flag, describeValue } from '../../base/options/validate.ts';
+import type { Client } from '../../client/api/client.ts';
+import type { Session } from '../../client/api/session.ts';
+import { enclosingTasks, inTask } from '../../engine/work/async-task-context.ts';
+import { Work, type Outcome } from '../../engine/work/run-user-function.ts';
+import { trackNestedWait } from './nested-waits.ts';
+import { lostError } from './contender.ts';
+import { isLockCancellation } from './entry-cancellation.ts';
+import { Preemption } from './preemption.ts';
+import { deferCleanup } from '../internal/defer-cleanup.ts';
+import type { AcquireOptions, Holding, SessionHolding } from '../internal/ownership/holding.ts';
+import { diagnosticsOf, drainOf } from '../internal/internals-of.ts';
+import { refreshFor, SessionUse, type SharedSessionOptions } from '../internal/sessions/shared-session.ts';
+import { waitLimitOf } from '../internal/until-aborted.ts';
 
 const OPTIONS = ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs', 'data'];
 const LOCK_OPTIONS = [...OPTIONS, 'preempt'];

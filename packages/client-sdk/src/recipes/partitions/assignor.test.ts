@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { assignPartitions, candidatesOf, type Assignment } from './assignor.js';
+import { assignPartitions, candidatesOf, type Assignment } from './assignor.ts';
 
 const SAMPLE = { numRuns: 300 };
 const range = (length: number): string[] => Array.from({ length }, (_, index) => String(index));

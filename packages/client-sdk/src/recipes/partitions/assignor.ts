@@ -1,4 +1,4 @@
-import { hashText } from '../internal/hash-text.js';
+import { hashText } from '../internal/hash-text.ts';
 
 /** The names of each worker's partitions, by worker. */
 export type Assignment = ReadonlyMap<string, readonly string[]>;

@@ -1,13 +1,13 @@
-import type { Mirror } from '../../base/api/mirror.js';
-import type { Session } from '../../client/api/session.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import { deferCleanup } from '../internal/defer-cleanup.js';
-import { pause } from '../internal/retry.js';
-import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
-import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './assignor.js';
-import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './znode-json-formats.js';
-import { untilAborted } from '../internal/until-aborted.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
+import type { Mirror } from '../../base/api/mirror.ts';
+import type { Session } from '../../client/api/session.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { deferCleanup } from '../internal/defer-cleanup.ts';
+import { pause } from '../internal/retry.ts';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
+import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './assignor.ts';
+import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './znode-json-formats.ts';
+import { untilAborted } from '../internal/until-aborted.ts';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
 
 /**
  * Keeps the assignment in the znode `path` up to date with the workers, which are its children.

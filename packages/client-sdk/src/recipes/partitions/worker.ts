@@ -1,19 +1,19 @@
-import type { Session } from '../../client/api/session.js';
-import { isZklError } from '../../base/api/zkl-error.js';
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import { Contender } from '../lock-queue/contender.js';
-import type { SessionHolding } from '../internal/ownership/holding.js';
-import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
-import { isTransient, pause } from '../internal/retry.js';
-import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
-import { DeletionWatch } from '../internal/ownership/deletion-watch.js';
-import { coordinate } from './coordinator.js';
-import { formatWorker, parseAssignment, WORKER_PREFIX, WORKERS } from './znode-json-formats.js';
-import { Work, type Ownership } from '../../engine/work/run-user-function.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
-import { rewordError } from '../internal/reword-error.js';
+import type { Session } from '../../client/api/session.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { joinSignals } from '../../base/signals/join-signals.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import { Contender } from '../lock-queue/contender.ts';
+import type { SessionHolding } from '../internal/ownership/holding.ts';
+import { diagnosticsOf, drainOf } from '../internal/internals-of.ts';
+import { isTransient, pause } from '../internal/retry.ts';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
+import { DeletionWatch } from '../internal/ownership/deletion-watch.ts';
+import { coordinate } from './coordinator.ts';
+import { formatWorker, parseAssignment, WORKER_PREFIX, WORKERS } from './znode-json-formats.ts';
+import { Work, type Ownership } from '../../engine/work/run-user-function.ts';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
+import { rewordError } from '../internal/reword-error.ts';
 
 /**
  * How many locks a worker requests at a time. Thousands of requests at once would delay the

@@ -2,8 +2,8 @@
  * The JSON that the workers of `partitions` store in znodes. Workers of different releases share
  * it, so readers ignore fields that they do not know.
  */
-import { parseObject } from '../internal/parse-object.js';
-import type { Assignment, WorkerRecord } from './assignor.js';
+import { parseObject } from '../internal/parse-object.ts';
+import type { Assignment, WorkerRecord } from './assignor.ts';
 
 /** Follows the path of the group. It has the assignment, and a child for each worker. */
 export const WORKERS = '/workers';

@@ -1,6 +1,6 @@
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { type Layout, NEVER, type ZnodeVersion } from '../internal/znode-layout.js';
-import { parseAssignment, WORKERS } from './znode-json-formats.js';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { type Layout, NEVER, type ZnodeVersion } from '../internal/znode-layout.ts';
+import { parseAssignment, WORKERS } from './znode-json-formats.ts';
 
 /** Whether a znode is the container of the workers, with the value that the recipe gives it. */
 export function holdsAssignment(path: string, { container, data = null }: ZnodeVersion): boolean {

@@ -1,8 +1,8 @@
 import { parseEntryName } from '@zkl/wire/internal';
-import { dispose } from '../../base/signals/join-signals.js';
-import type { Session } from '../../client/api/session.js';
-import type { OwnZnode } from '../internal/ownership/own-znode.js';
-import type { Contender } from '../lock-queue/contender.js';
+import { dispose } from '../../base/signals/join-signals.ts';
+import type { Session } from '../../client/api/session.ts';
+import type { OwnZnode } from '../internal/ownership/own-znode.ts';
+import type { Contender } from '../lock-queue/contender.ts';
 
 /** The znode that claims an item, with the path and the data of that item. */
 export interface Claim extends OwnZnode {

@@ -1,4 +1,4 @@
-import type { KeepLatest, Layout } from '../internal/znode-layout.js';
+import type { KeepLatest, Layout } from '../internal/znode-layout.ts';
 
 /** Follows the path of a queue. The servers append the number of the item. */
 export const ITEM_PREFIX = '/items/item-';

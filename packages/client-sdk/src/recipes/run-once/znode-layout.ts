@@ -1,5 +1,5 @@
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { type KeepLatest, type Layout, parentOf } from '../internal/znode-layout.js';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { type KeepLatest, type Layout, parentOf } from '../internal/znode-layout.ts';
 
 /** Follows the path of a job. Each child is the record of a slot, with the token of its run. */
 export const DONE = '/done';

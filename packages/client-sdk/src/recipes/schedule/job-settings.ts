@@ -1,11 +1,11 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
-import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
-import { rejectAmbiguity, rejectShiftedFields } from './cron/reject-ambiguous-expressions.js';
-import { withExplicitRanges } from './cron/cron-fields.js';
-import type { Expression } from './record/job-record.js';
-import { jobPath, SCHEDULES_PATH } from './record/job-znodes.js';
-import { ATTEMPTS_MAX, RETRY_DELAY_MS_MAX, type Policy } from './planning/plan.js';
-import { timetableOf } from './cron/timetable.js';
+import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.ts';
+import { rejectAmbiguity, rejectShiftedFields } from './cron/reject-ambiguous-expressions.ts';
+import { withExplicitRanges } from './cron/cron-fields.ts';
+import type { Expression } from './record/job-record.ts';
+import { jobPath, SCHEDULES_PATH } from './record/job-znodes.ts';
+import { ATTEMPTS_MAX, RETRY_DELAY_MS_MAX, type Policy } from './planning/plan.ts';
+import { timetableOf } from './cron/timetable.ts';
 
 /** Options of `schedule`. */
 export interface ScheduleOptions {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { BadArgumentsError } from '../../base/api/zkl-error.js';
-import { previewSchedule, type PreviewOptions } from './preview.js';
+import { BadArgumentsError } from '../../base/api/zkl-error.ts';
+import { previewSchedule, type PreviewOptions } from './preview.ts';
 
 const timesOf = (options: PreviewOptions): string[] =>
   previewSchedule(options).times.map((time) => time.toISOString().slice(0, 16));

@@ -1,8 +1,8 @@
-import { checkSetupArguments } from '../../base/options/call-arguments.js';
-import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.js';
-import { requireExpression, type ScheduleOptions } from './job-settings.js';
-import { SEARCH_END_YEAR } from './cron/parsed-cron.js';
-import { timetableOf } from './cron/timetable.js';
+import { checkSetupArguments } from '../../base/options/call-arguments.ts';
+import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.ts';
+import { requireExpression, type ScheduleOptions } from './job-settings.ts';
+import { SEARCH_END_YEAR } from './cron/parsed-cron.ts';
+import { timetableOf } from './cron/timetable.ts';
 
 /** The search blocks the event loop, which this keeps short. */
 export const PREVIEW_COUNT_MAX = 100;

@@ -1,19 +1,19 @@
-import type { ZklError } from '../../base/api/zkl-error.js';
-import { bindContext } from '../../base/runtime/async-context.js';
-import { checkClient, checkSetupArguments } from '../../base/options/call-arguments.js';
-import { badArguments, onlyKnown, describeValue } from '../../base/options/validate.js';
-import type { Client } from '../../client/api/client.js';
-import { outsideTasks } from '../../engine/work/async-task-context.js';
+import type { ZklError } from '../../base/api/zkl-error.ts';
+import { bindContext } from '../../base/runtime/async-context.ts';
+import { checkClient, checkSetupArguments } from '../../base/options/call-arguments.ts';
+import { badArguments, onlyKnown, describeValue } from '../../base/options/validate.ts';
+import type { Client } from '../../client/api/client.ts';
+import { outsideTasks } from '../../engine/work/async-task-context.ts';
 import {
   DEFINITION_FIELDS,
   JobList,
   type JobDefinition,
   type NamedRun,
   type ScheduleEachOptions,
-} from './runner/job-list.js';
-import { OPTIONS, jobSettingsOf } from './job-settings.js';
-import type { CloseOptions } from '../../base/options/close-options.js';
-import { jobStopOf } from './runner/job-stop.js';
+} from './runner/job-list.ts';
+import { OPTIONS, jobSettingsOf } from './job-settings.ts';
+import type { CloseOptions } from '../../base/options/close-options.ts';
+import { jobStopOf } from './runner/job-stop.ts';
 
 /** This process's instance of a list of jobs. Closing the client closes it too. */
 export interface ScheduledJobs extends AsyncDisposable {

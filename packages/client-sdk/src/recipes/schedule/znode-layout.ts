@@ -1,8 +1,8 @@
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { parseObject } from '../internal/parse-object.js';
-import { type KeepLatest, type Layout, NEVER, parentOf, type ZnodeValue } from '../internal/znode-layout.js';
-import { type JobRecord } from './record/job-record.js';
-import { INSTANCES, LISTED_DATA, PAUSED, RESUMED, RUN_NOW, RUNNERS_ZNODE, RUNNERS_DATA } from './record/job-znodes.js';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { parseObject } from '../internal/parse-object.ts';
+import { type KeepLatest, type Layout, NEVER, parentOf, type ZnodeValue } from '../internal/znode-layout.ts';
+import { type JobRecord } from './record/job-record.ts';
+import { INSTANCES, LISTED_DATA, PAUSED, RESUMED, RUN_NOW, RUNNERS_ZNODE, RUNNERS_DATA } from './record/job-znodes.ts';
 
 const OPENING_BRACE = 0x7b;
 const PAST_PAUSE_PATH = /\/resumed-\d{10}$/;

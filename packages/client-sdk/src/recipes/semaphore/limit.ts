@@ -1,5 +1,5 @@
 /** The arguments that say how many permits a semaphore has, and how many a call takes. */
-import { badArguments, describeValue, integerOption } from '../../base/options/validate.js';
+import { badArguments, describeValue, integerOption } from '../../base/options/validate.ts';
 
 /**
  * The limit of a semaphore: a number of at least 1, or `{ default }` for the number that is stored

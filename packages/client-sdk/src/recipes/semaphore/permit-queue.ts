@@ -29,20 +29,20 @@
  */
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { formatEntryName, nextEntryNumber } from '@zkl/wire/internal';
-import type { Child, ChildrenPage, Stat } from '../../base/api/results.js';
-import { isZklError, type ZklError } from '../../base/api/zkl-error.js';
-import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
-import type { Session } from '../../client/api/session.js';
-import { closedError } from '../../engine/work/shutdown-drain.js';
-import { rewordError } from '../internal/reword-error.js';
-import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.js';
-import { untilAborted } from '../internal/until-aborted.js';
-import { AFTER_DIGITS, contenderOf } from '../lock-queue/entries-ahead.js';
-import { countContenders } from '../lock-queue/queue-front.js';
-import { addEntry, createdEntryOf, createEntry, type OwnEntry, type EntryOptions } from '../lock-queue/create-entry.js';
-import type { Permits } from './limit.js';
-import { StoredLimit } from './stored-limit.js';
+import type { Child, ChildrenPage, Stat } from '../../base/api/results.ts';
+import { isZklError, type ZklError } from '../../base/api/zkl-error.ts';
+import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.ts';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
+import type { Session } from '../../client/api/session.ts';
+import { closedError } from '../../engine/work/shutdown-drain.ts';
+import { rewordError } from '../internal/reword-error.ts';
+import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
+import { untilAborted } from '../internal/until-aborted.ts';
+import { AFTER_DIGITS, contenderOf } from '../lock-queue/entries-ahead.ts';
+import { countContenders } from '../lock-queue/queue-front.ts';
+import { addEntry, createdEntryOf, createEntry, type OwnEntry, type EntryOptions } from '../lock-queue/create-entry.ts';
+import type { Permits } from './limit.ts';
+import { StoredLimit } from './stored-limit.ts';
 
 /** Leads from the path of a semaphore to the parent znode of its permits. */
 export const PERMITS_SUFFIX = '/permits';

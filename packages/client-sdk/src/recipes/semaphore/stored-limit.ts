@@ -1,10 +1,10 @@
-import type { Stat } from '../../base/api/results.js';
-import { makeError } from '../../base/api/zkl-error.js';
-import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.js';
-import { describeValue } from '../../base/options/validate.js';
-import type { Session } from '../../client/api/session.js';
-import { decodeText } from '../../engine/codec/znode-data.js';
-import { diagnosticsOf, internalsOf } from '../internal/internals-of.js';
+import type { Stat } from '../../base/api/results.ts';
+import { makeError } from '../../base/api/zkl-error.ts';
+import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
+import { describeValue } from '../../base/options/validate.ts';
+import type { Session } from '../../client/api/session.ts';
+import { decodeText } from '../../engine/codec/znode-data.ts';
+import { diagnosticsOf, internalsOf } from '../internal/internals-of.ts';
 
 /** For how many paths a client remembers the last valid limit. */
 const REMEMBERED_MAX = 4_096;

@@ -1,20 +1,20 @@
 import { formatSemaphoreNote } from '@zkl/wire/internal';
-import { badArguments } from '../../base/options/validate.js';
-import { captureContext, type Context } from '../../base/runtime/async-context.js';
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import type { Session } from '../../client/api/session.js';
-import { outsideTasks } from '../../engine/work/async-task-context.js';
-import { afterHandovers } from '../internal/handover.js';
-import type { SessionHolding } from '../internal/ownership/holding.js';
-import { internalsOf } from '../internal/internals-of.js';
-import { releaseZnodes, RECIPE_CALL_OPTIONS, sendNow } from '../internal/ownership/own-znode.js';
-import { Contender } from '../lock-queue/contender.js';
-import { observedWait } from '../lock-queue/lock-telemetry.js';
-import { trackWait, type HolderKind } from '../lock-queue/self-deadlock.js';
-import type { OwnEntry } from '../lock-queue/create-entry.js';
-import { BATCH_MAX, numberOf } from './limit.js';
-import { PermitQueue, type Count, type Join, type PermitQueueOptions, type Taking } from './permit-queue.js';
+import { badArguments } from '../../base/options/validate.ts';
+import { captureContext, type Context } from '../../base/runtime/async-context.ts';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
+import type { Session } from '../../client/api/session.ts';
+import { outsideTasks } from '../../engine/work/async-task-context.ts';
+import { afterHandovers } from '../internal/handover.ts';
+import type { SessionHolding } from '../internal/ownership/holding.ts';
+import { internalsOf } from '../internal/internals-of.ts';
+import { releaseZnodes, RECIPE_CALL_OPTIONS, sendNow } from '../internal/ownership/own-znode.ts';
+import { Contender } from '../lock-queue/contender.ts';
+import { observedWait } from '../lock-queue/lock-telemetry.ts';
+import { trackWait, type HolderKind } from '../lock-queue/self-deadlock.ts';
+import type { OwnEntry } from '../lock-queue/create-entry.ts';
+import { BATCH_MAX, numberOf } from './limit.ts';
+import { PermitQueue, type Count, type Join, type PermitQueueOptions, type Taking } from './permit-queue.ts';
 
 /** Describes one call's permits. */
 export interface PermitRequest extends PermitQueueOptions {

@@ -1,5 +1,5 @@
 import { fromBinary, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
-import type { Failed, Garbled, StreamEnd, UnaryResult } from './channel.js';
+import type { Failed, Garbled, StreamEnd, UnaryResult } from './channel.ts';
 
 /** The codes that a proxy returns if the server behind it is down or overloaded. */
 const TRANSIENT_CODES: ReadonlySet<string> = new Set([

@@ -2,7 +2,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { ErrorDetailSchema } from '@zkl/protocol/lean';
 import { expect, it } from 'vitest';
-import { parseErrorBody } from './connect-protocol.js';
+import { parseErrorBody } from './connect-protocol.ts';
 
 function parse(value: string): unknown {
   const details = [{ type: ErrorDetailSchema.typeName, value }];

@@ -1,7 +1,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol/lean';
-import { ENDED, garbled, lost } from './call-results.js';
-import type { Failed, Refusal } from './channel.js';
+import { ENDED, garbled, lost } from './call-results.ts';
+import type { Failed, Refusal } from './channel.ts';
 
 /** The content type of a unary call. */
 export const UNARY_TYPE = 'application/proto';

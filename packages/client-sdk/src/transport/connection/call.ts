@@ -1,6 +1,6 @@
 import type { DescMethod } from '@bufbuild/protobuf';
-import { isUnknownMethod, lost } from '../channel/call-results.js';
-import type { ChannelStream, StreamEnd, StreamListener } from '../channel/channel.js';
+import { isUnknownMethod, lost } from '../channel/call-results.ts';
+import type { ChannelStream, StreamEnd, StreamListener } from '../channel/channel.ts';
 
 /** The number of buffered bytes above which `send` tells the writer to wait. */
 const BUFFERED_BYTES_MAX = 1_048_576;

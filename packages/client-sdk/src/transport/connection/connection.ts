@@ -1,4 +1,4 @@
-import type { Call } from './call.js';
+import type { Call } from './call.ts';
 
 /** One direct or HTTP/2 connection to a server. It does not reconnect. */
 export interface Connection {

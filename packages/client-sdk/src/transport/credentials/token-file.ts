@@ -1,7 +1,7 @@
 import { pathHint } from '@zkl/wire/internal';
-import { badArguments, onlyKnown } from '../../base/options/validate.js';
-import { loadBuiltin } from '../connection/load-builtin.js';
-import { requireToken } from './token-source.js';
+import { badArguments, onlyKnown } from '../../base/options/validate.ts';
+import { loadBuiltin } from '../connection/load-builtin.ts';
+import { requireToken } from './token-source.ts';
 
 /** Replaces `tokenFile` with a `token` that reads the file. @throws {@link BadArgumentsError} */
 export function withTokenOfFile(credentials: unknown): unknown {

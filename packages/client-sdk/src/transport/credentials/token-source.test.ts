@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { createClient, type NodeClientOptions } from '../../index.js';
-import { TokenSource } from './token-source.js';
+import { createClient, type NodeClientOptions } from '../../index.ts';
+import { TokenSource } from './token-source.ts';
 
 const URL = 'https://db.test:7001';
 

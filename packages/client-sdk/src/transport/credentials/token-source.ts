@@ -1,12 +1,12 @@
-import type { Credentials } from '../../base/api/credentials.js';
-import { lost } from '../channel/call-results.js';
-import type { Failed } from '../channel/channel.js';
-import type { EndpointAddress } from '../../base/options/endpoint-address.js';
-import { ownRefusal } from '../errors/call-failure.js';
-import { badArguments, flag, onlyKnown } from '../../base/options/validate.js';
-import { backgroundTimeout } from '../../base/runtime/keep-process-alive.js';
-import { bindContext } from '../../base/runtime/async-context.js';
-import { redactText } from '../../base/redaction/error-text.js';
+import type { Credentials } from '../../base/api/credentials.ts';
+import { lost } from '../channel/call-results.ts';
+import type { Failed } from '../channel/channel.ts';
+import type { EndpointAddress } from '../../base/options/endpoint-address.ts';
+import { ownRefusal } from '../errors/call-failure.ts';
+import { badArguments, flag, onlyKnown } from '../../base/options/validate.ts';
+import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
+import { bindContext } from '../../base/runtime/async-context.ts';
+import { redactText } from '../../base/redaction/error-text.ts';
 
 /** The minimum time between two calls of the token function, however many calls are refused. */
 const ASK_PAUSE_MS = 1_000;

@@ -2,8 +2,8 @@ import { SessionService } from '@zkl/protocol';
 import { encodeSelect, FRAME_MESSAGE } from '@zkl/wire';
 import { Duplex } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { Call } from '../connection/call.js';
-import { DirectConnection } from './direct-connection.js';
+import { Call } from '../connection/call.ts';
+import { DirectConnection } from './direct-connection.ts';
 
 const nothing = (): void => undefined;
 

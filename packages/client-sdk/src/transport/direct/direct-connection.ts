@@ -23,11 +23,11 @@ import {
   type CallRefusal,
 } from '@zkl/wire';
 import { PING_RECEIVING } from '@zkl/wire/internal';
-import { decodeResponse, ENDED, garbled, lost } from '../channel/call-results.js';
-import type { Failed } from '../channel/channel.js';
-import { Call } from '../connection/call.js';
-import type { Connection, ConnectionEvents } from '../connection/connection.js';
-import { ResetPacer } from '../connection/reset-pacer.js';
+import { decodeResponse, ENDED, garbled, lost } from '../channel/call-results.ts';
+import type { Failed } from '../channel/channel.ts';
+import { Call } from '../connection/call.ts';
+import type { Connection, ConnectionEvents } from '../connection/connection.ts';
+import { ResetPacer } from '../connection/reset-pacer.ts';
 
 /** Messages up to this size are copied behind their frame header, so they need one write. */
 const COPY_BYTES_MAX = 65_536;

@@ -1,4 +1,4 @@
-import { onAbort } from '../../base/signals/on-abort.js';
+import { onAbort } from '../../base/signals/on-abort.ts';
 
 /** Why a wait ended without a result. */
 export type Ended = 'elapsed' | 'aborted' | 'closed';

@@ -4,14 +4,14 @@
  * The message names the last failure and what to do about it.
  */
 
-import type { Failed, Garbled, Refusal } from '../channel/channel.js';
-import { refusalText } from './refusal-text.js';
-import { makeError, type ZklError } from '../../base/api/zkl-error.js';
-import type { ErrorOutcome } from '../../base/api/error-code.js';
+import type { Failed, Garbled, Refusal } from '../channel/channel.ts';
+import { refusalText } from './refusal-text.ts';
+import { makeError, type ZklError } from '../../base/api/zkl-error.ts';
+import type { ErrorOutcome } from '../../base/api/error-code.ts';
 import { create } from '@bufbuild/protobuf';
 import { ErrorDetailSchema, Outcome } from '@zkl/protocol/lean';
 import { ERROR_CODES } from '@zkl/wire';
-import type { CallContext } from './call-context.js';
+import type { CallContext } from './call-context.ts';
 
 /** A failed attempt: the failure that the channel reported, or a timeout. */
 export type Failure = Failed | { readonly kind: 'slow' };

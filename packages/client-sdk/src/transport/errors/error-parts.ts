@@ -1,5 +1,5 @@
 import { SERVER_REMOVED } from '@zkl/wire/internal';
-import { PARTS, type ErrorParts, type ZklError } from '../../base/api/zkl-error.js';
+import { PARTS, type ErrorParts, type ZklError } from '../../base/api/zkl-error.ts';
 
 /** Returns what an error was made from, for a tool that gives advice in its own terms. */
 export function errorPartsOf(error: ZklError & { readonly [PARTS]?: ErrorParts }): ErrorParts {

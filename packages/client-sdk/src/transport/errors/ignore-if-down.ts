@@ -1,4 +1,4 @@
-import { isZklError } from '../../base/api/zkl-error.js';
+import { isZklError } from '../../base/api/zkl-error.ts';
 
 /** Swallows the failure of a server, but neither the end of the call nor a bug. */
 export function ignoreIfDown(error: unknown): undefined {

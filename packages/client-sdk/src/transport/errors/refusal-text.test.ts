@@ -2,8 +2,8 @@ import { create } from '@bufbuild/protobuf';
 import { ErrorDetailSchema, Outcome } from '@zkl/protocol';
 import { ERROR_CODES } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { toRefusal } from '../../engine/stream/operation-errors.js';
-import { deadlineError, refusalError } from './call-failure.js';
+import { toRefusal } from '../../engine/stream/operation-errors.ts';
+import { deadlineError, refusalError } from './call-failure.ts';
 
 const codes = Object.keys(ERROR_CODES) as (keyof typeof ERROR_CODES)[];
 

@@ -1,5 +1,5 @@
 import { ERROR_CODES } from '@zkl/wire';
-import type { ErrorVariant } from '../../base/api/zkl-error.js';
+import type { ErrorVariant } from '../../base/api/zkl-error.ts';
 
 /** The text of a server's refusal: one sentence on what happened, and one on what to do. */
 export interface RefusalText {

@@ -16,8 +16,8 @@ import type {
   StreamEnd,
   UnaryMethod,
   UnaryResult,
-} from '../channel/channel.js';
-import { decodeResponse, explained, garbled, isUnknownMethod, lost } from '../channel/call-results.js';
+} from '../channel/channel.ts';
+import { decodeResponse, explained, garbled, isUnknownMethod, lost } from '../channel/call-results.ts';
 import {
   connectHeaders,
   ERROR_BYTES_MAX,
@@ -25,7 +25,7 @@ import {
   parseEndOfStream,
   tokenHeader,
   UNARY_TYPE,
-} from '../channel/connect-protocol.js';
+} from '../channel/connect-protocol.ts';
 
 /** The content type of a stream. */
 const STREAM_TYPE = 'application/connect+proto';

@@ -2,7 +2,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { base64Decode, BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol/lean';
 import type { IncomingHttpHeaders } from 'node:http2';
-import type { Refusal } from '../channel/channel.js';
+import type { Refusal } from '../channel/channel.ts';
 
 /** gRPC's status codes by number, as Connect names them. */
 const CODES = [

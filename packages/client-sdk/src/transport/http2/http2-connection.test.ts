@@ -4,9 +4,9 @@ import http2, { createServer } from 'node:http2';
 import { connect, type AddressInfo } from 'node:net';
 import { SessionService } from '@zkl/protocol';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { StreamEnd } from '../channel/channel.js';
-import { Call } from '../connection/call.js';
-import { Http2Connection } from './http2-connection.js';
+import type { StreamEnd } from '../channel/channel.ts';
+import { Call } from '../connection/call.ts';
+import { Http2Connection } from './http2-connection.ts';
 
 it('ends a stream whose connection falls silent after GOAWAY', async () => {
   const server = createServer().on('stream', (stream) => {

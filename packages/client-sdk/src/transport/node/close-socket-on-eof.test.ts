@@ -3,7 +3,7 @@ import { connect, createServer, type ServerHttp2Stream } from 'node:http2';
 import { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
-import { closeAtEnd } from './close-socket-on-eof.js';
+import { closeAtEnd } from './close-socket-on-eof.ts';
 
 /** One end of a connection that is no net.Socket. */
 class End extends Duplex {

@@ -3,7 +3,7 @@ import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer, Socket, type AddressInfo, type Server } from 'node:net';
 import { afterEach, expect, it, vi } from 'vitest';
-import { dialByName } from './dial-by-name.js';
+import { dialByName } from './dial-by-name.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -1,9 +1,9 @@
 import type { LookupAddress, LookupOptions, Resolver } from 'node:dns';
 import type { Socket } from 'node:net';
-import { isServiceName } from '../../base/options/srv-record-name.js';
-import { loadBuiltin } from '../connection/load-builtin.js';
-import type { Dial } from './dial.js';
-import { SrvSelector } from './srv-selection.js';
+import { isServiceName } from '../../base/options/srv-record-name.ts';
+import { loadBuiltin } from '../connection/load-builtin.ts';
+import type { Dial } from './dial.ts';
+import { SrvSelector } from './srv-selection.ts';
 
 type OnLookup = (error: NodeJS.ErrnoException | null, found: string | LookupAddress[], family?: number) => void;
 

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { dialTo } from './dial.js';
+import { dialTo } from './dial.ts';
 
 const url = new URL('http://10.0.0.1:7001');
 

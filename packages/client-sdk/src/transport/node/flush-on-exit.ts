@@ -4,7 +4,7 @@
  * shutdown and the release of locks would never leave. While a client closes, this file sends them
  * at the process's `exit` event, where only synchronous code can run.
  */
-import type { Connection } from '../connection/connection.js';
+import type { Connection } from '../connection/connection.ts';
 
 /**
  * The closing clients share one listener, because Node.js warns about more than ten. It carries

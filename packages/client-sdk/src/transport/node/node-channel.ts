@@ -1,7 +1,7 @@
 import { toBinary, type DescMessage, type DescMethodBiDiStreaming, type MessageShape } from '@bufbuild/protobuf';
 import { Socket } from 'node:net';
-import { ownRefusal } from '../errors/call-failure.js';
-import { decodeResponse, ENDED, explained, garbled } from '../channel/call-results.js';
+import { ownRefusal } from '../errors/call-failure.ts';
+import { decodeResponse, ENDED, explained, garbled } from '../channel/call-results.ts';
 import type {
   CancelCall,
   Channel,
@@ -12,17 +12,17 @@ import type {
   StreamListener,
   UnaryMethod,
   UnaryResult,
-} from '../channel/channel.js';
-import { DirectConnection } from '../direct/direct-connection.js';
-import { Http2Connection } from '../http2/http2-connection.js';
-import { Call } from '../connection/call.js';
-import { ClientTls } from './client-tls.js';
-import { closeAtEnd } from './close-socket-on-eof.js';
-import type { Connection, ConnectionEvents } from '../connection/connection.js';
-import { dialTo, hostOf, makeSocket, type Dial } from './dial.js';
-import { dialByName } from './dial-by-name.js';
-import { TlsConnection } from './tls-connection.js';
-import { TlsConfigError } from './tls-config-error.js';
+} from '../channel/channel.ts';
+import { DirectConnection } from '../direct/direct-connection.ts';
+import { Http2Connection } from '../http2/http2-connection.ts';
+import { Call } from '../connection/call.ts';
+import { ClientTls } from './client-tls.ts';
+import { closeAtEnd } from './close-socket-on-eof.ts';
+import type { Connection, ConnectionEvents } from '../connection/connection.ts';
+import { dialTo, hostOf, makeSocket, type Dial } from './dial.ts';
+import { dialByName } from './dial-by-name.ts';
+import { TlsConnection } from './tls-connection.ts';
+import { TlsConfigError } from './tls-config-error.ts';
 
 /** The timeouts for connecting, and then for the server's greeting, in milliseconds. */
 const CONNECT_TIMEOUT_MS = 5_000;

@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { createClient } from '../../index.js';
-import { requireNode } from './require-nodejs.js';
+import { createClient } from '../../index.ts';
+import { requireNode } from './require-nodejs.ts';
 
 afterEach(() => void vi.restoreAllMocks().unstubAllGlobals());
 

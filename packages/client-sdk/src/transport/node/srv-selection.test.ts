@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { SrvSelector } from './srv-selection.js';
+import { SrvSelector } from './srv-selection.ts';
 
 const target = (name: string, priority = 0, weight = 0) => ({ name, port: 1, priority, weight });
 

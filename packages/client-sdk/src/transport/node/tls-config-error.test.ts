@@ -1,6 +1,6 @@
 import type { TLSSocket } from 'node:tls';
 import { expect, it } from 'vitest';
-import { explainTlsError } from './tls-config-error.js';
+import { explainTlsError } from './tls-config-error.ts';
 
 it('asks for the root when caFile has only an intermediate CA', () => {
   const error = Object.assign(new Error('unable to get issuer certificate'), { code: 'UNABLE_TO_GET_ISSUER_CERT' });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { createContext, takeSent, zxidOf } from '../../testing/sample-core-context.js';
-import { Leader } from './leader.js';
-import type { AckEpoch, Standing } from '../messages.js';
-import { transferTicksMaxOf } from '../tick-timeouts.js';
-import { COUNTER_MAX } from '../zxid.js';
+import { createContext, takeSent, zxidOf } from '../../testing/sample-core-context.ts';
+import { Leader } from './leader.ts';
+import type { AckEpoch, Standing } from '../messages.ts';
+import { transferTicksMaxOf } from '../tick-timeouts.ts';
+import { COUNTER_MAX } from '../zxid.ts';
 
 const [attempt, epoch] = [7, 5];
 const last = zxidOf(4, 11);

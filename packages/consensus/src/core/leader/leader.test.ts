@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { CoreContext } from '../core-context.js';
-import { Leader } from './leader.js';
-import { ZXID_ZERO, type Zxid } from '../zxid.js';
+import { CoreContext } from '../core-context.ts';
+import { Leader } from './leader.ts';
+import { ZXID_ZERO, type Zxid } from '../zxid.ts';
 
 function createContext(): CoreContext {
   const ticks = { heartbeat: 1, election: 8, sync: 32, settle: 2, resendMin: 1, resendMax: 8 };

@@ -1,8 +1,8 @@
-import type { CoreContext } from '../core-context.js';
-import type { TransferOutcome, TransferRefusal } from '../core-io.js';
-import type { LearnerProgress } from '../learner-progress.js';
-import type { ServerId } from '../server-id.js';
-import { compareZxid, sameZxid } from '../zxid.js';
+import type { CoreContext } from '../core-context.ts';
+import type { TransferOutcome, TransferRefusal } from '../core-io.ts';
+import type { LearnerProgress } from '../learner-progress.ts';
+import type { ServerId } from '../server-id.ts';
+import { compareZxid, sameZxid } from '../zxid.ts';
 
 /** The reason that each server reports for the pause of a transfer. */
 export const LEADERSHIP_TRANSFER = 'a leadership transfer';

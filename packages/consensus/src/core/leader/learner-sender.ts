@@ -1,9 +1,9 @@
-import { assert } from '../assert.js';
-import { endOf } from '../block.js';
-import type { CoreContext } from '../core-context.js';
-import type { HistoryResult } from '../core-io.js';
-import type { LearnerProgress } from '../learner-progress.js';
-import { compareZxid, minZxid, sameZxid, type Zxid } from '../zxid.js';
+import { assert } from '../assert.ts';
+import { endOf } from '../block.ts';
+import type { CoreContext } from '../core-context.ts';
+import type { HistoryResult } from '../core-io.ts';
+import type { LearnerProgress } from '../learner-progress.ts';
+import { compareZxid, minZxid, sameZxid, type Zxid } from '../zxid.ts';
 
 /**
  * Streams the leader's log to a learner, without gaps, from the last zxid that their logs share.

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Story } from '../../testing/story.js';
-import type { MemberChange } from '../core-io.js';
-import { memberListFault, MEMBERS_MAX, type Member, type MemberList } from '../member-list.js';
-import { ZXID_ZERO } from '../zxid.js';
+import { Story } from '../../testing/story.ts';
+import type { MemberChange } from '../core-io.ts';
+import { memberListFault, MEMBERS_MAX, type Member, type MemberList } from '../member-list.ts';
+import { ZXID_ZERO } from '../zxid.ts';
 
 const membersOf = (...ids: number[]): Member[] => ids.map((id) => ({ id, address: `db${id}:7001`, wantsVote: id < 9 }));
 

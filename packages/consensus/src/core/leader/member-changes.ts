@@ -1,9 +1,9 @@
-import type { CoreContext } from '../core-context.js';
-import type { ChangeOutcome, ChangeRefusal, MemberChange } from '../core-io.js';
-import { finalListOf, memberListFault, type MemberList } from '../member-list.js';
-import { Quorums } from '../quorum.js';
-import type { ServerId } from '../server-id.js';
-import { COUNTER_MAX, compareZxid, sameZxid, type Zxid } from '../zxid.js';
+import type { CoreContext } from '../core-context.ts';
+import type { ChangeOutcome, ChangeRefusal, MemberChange } from '../core-io.ts';
+import { finalListOf, memberListFault, type MemberList } from '../member-list.ts';
+import { Quorums } from '../quorum.ts';
+import type { ServerId } from '../server-id.ts';
+import { COUNTER_MAX, compareZxid, sameZxid, type Zxid } from '../zxid.ts';
 
 /** The operations of a serving leader that a membership change needs. */
 export interface ChangingLeader {

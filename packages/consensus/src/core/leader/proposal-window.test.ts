@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Story } from '../../testing/story.js';
+import { Story } from '../../testing/story.ts';
 
 /** The ticks in a second, with the default timing. */
 const SECOND = 40;

@@ -1,9 +1,9 @@
-import { endOf, weightOf, type Block } from '../block.js';
-import type { CoreContext } from '../core-context.js';
-import { DeliveryWindow } from '../delivery-window.js';
-import { LINK_BYTES_MIN } from '../link-window.js';
-import type { ServerId } from '../server-id.js';
-import { sameZxid } from '../zxid.js';
+import { endOf, weightOf, type Block } from '../block.ts';
+import type { CoreContext } from '../core-context.ts';
+import { DeliveryWindow } from '../delivery-window.ts';
+import { LINK_BYTES_MIN } from '../link-window.ts';
+import type { ServerId } from '../server-id.ts';
+import { sameZxid } from '../zxid.ts';
 
 /**
  * The time in which a quorum must be able to commit the whole log, in synchronization timeouts. A

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ReadBarriers } from './read-barrier.js';
+import { ReadBarriers } from './read-barrier.ts';
 
 const zxid = (counter: number) => ({ epoch: 1, counter });
 

@@ -1,5 +1,5 @@
-import type { ServerId } from '../server-id.js';
-import type { Zxid } from '../zxid.js';
+import type { ServerId } from '../server-id.ts';
+import type { Zxid } from '../zxid.ts';
 
 interface RemoteRead {
   readonly from: ServerId;

@@ -1,6 +1,6 @@
-import type { CoreContext } from '../core-context.js';
-import type { LearnerProgress } from '../learner-progress.js';
-import { compareZxid, maxZxid, sameZxid, type Zxid } from '../zxid.js';
+import type { CoreContext } from '../core-context.ts';
+import type { LearnerProgress } from '../learner-progress.ts';
+import { compareZxid, maxZxid, sameZxid, type Zxid } from '../zxid.ts';
 
 /**
  * Admits recovering members: damaged servers, and fresh servers in an existing cluster. They are

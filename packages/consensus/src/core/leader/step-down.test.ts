@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { createContext, zxidOf } from '../../testing/sample-core-context.js';
-import { blocksQuorum, hasSlowLinks } from './step-down.js';
-import { LearnerProgress } from '../learner-progress.js';
-import { DEFAULT_TICKS } from '../tick-timeouts.js';
+import { createContext, zxidOf } from '../../testing/sample-core-context.ts';
+import { blocksQuorum, hasSlowLinks } from './step-down.ts';
+import { LearnerProgress } from '../learner-progress.ts';
+import { DEFAULT_TICKS } from '../tick-timeouts.ts';
 
 const SECOND = 40;
 

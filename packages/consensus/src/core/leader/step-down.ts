@@ -3,10 +3,10 @@
  * confirmed during an election, so the others must be able to finish one.
  */
 
-import type { CoreContext } from '../core-context.js';
-import type { LearnerProgress } from '../learner-progress.js';
-import { slowAppendTicksOf } from '../tick-timeouts.js';
-import { compareZxid } from '../zxid.js';
+import type { CoreContext } from '../core-context.ts';
+import type { LearnerProgress } from '../learner-progress.ts';
+import { slowAppendTicksOf } from '../tick-timeouts.ts';
+import { compareZxid } from '../zxid.ts';
 
 /**
  * The longest ack of a quick follower, in synchronization timeouts. An election takes about nine

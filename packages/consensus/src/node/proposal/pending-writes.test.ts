@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Block } from '../../core/block.js';
-import { PendingWrites, type ProposalOutcome } from './pending-writes.js';
+import type { Block } from '../../core/block.ts';
+import { PendingWrites, type ProposalOutcome } from './pending-writes.ts';
 
 const block = (epoch: number, firstCounter: number, count: number) => ({ epoch, firstCounter, count }) as Block;
 

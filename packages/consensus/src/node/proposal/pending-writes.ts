@@ -1,6 +1,6 @@
-import type { Block } from '../../core/block.js';
-import type { RefusalReason } from '../../core/core-io.js';
-import { compareZxid, ZXID_ZERO, type Zxid } from '../../core/zxid.js';
+import type { Block } from '../../core/block.ts';
+import type { RefusalReason } from '../../core/core-io.ts';
+import { compareZxid, ZXID_ZERO, type Zxid } from '../../core/zxid.ts';
 
 /** The outcome of a proposed write. */
 export type ProposalOutcome<R> =

@@ -1,4 +1,4 @@
-import type { RefusalReason } from '../../core/core-io.js';
+import type { RefusalReason } from '../../core/core-io.ts';
 
 const EXPLANATIONS: Readonly<Record<ProposalError['code'], string>> = {
   notLeader: 'this server is not the leader. Propose it on the server that waitForLeader() returns',

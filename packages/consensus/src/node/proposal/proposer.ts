@@ -1,10 +1,10 @@
-import type { ConsensusCore } from '../../core/consensus-core.js';
-import type { NodeLimits, NodeOptions } from '../options.js';
-import { joinOperations } from '../block-payload-codec.js';
-import type { Done, PendingWrites } from './pending-writes.js';
-import { checkBytes } from '../argument-checks.js';
-import { NO_BUDGET, type WorkBudget } from '../apply-work-budget.js';
-import { WriteQueue } from './write-queue.js';
+import type { ConsensusCore } from '../../core/consensus-core.ts';
+import type { NodeLimits, NodeOptions } from '../options.ts';
+import { joinOperations } from '../block-payload-codec.ts';
+import type { Done, PendingWrites } from './pending-writes.ts';
+import { checkBytes } from '../argument-checks.ts';
+import { NO_BUDGET, type WorkBudget } from '../apply-work-budget.ts';
+import { WriteQueue } from './write-queue.ts';
 
 /** What a `Proposer` needs from its node. */
 export interface ProposerDependencies<R> extends Pick<NodeOptions<R>, 'clock' | 'firstWrite'> {

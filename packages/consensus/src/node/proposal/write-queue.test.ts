@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { NO_BUDGET, WorkBudget } from '../apply-work-budget.js';
-import { WriteQueue } from './write-queue.js';
+import { NO_BUDGET, WorkBudget } from '../apply-work-budget.ts';
+import { WriteQueue } from './write-queue.ts';
 
 it.each([
   [0, []],

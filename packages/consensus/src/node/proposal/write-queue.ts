@@ -1,6 +1,6 @@
-import { joinOperations } from '../block-payload-codec.js';
-import type { Done } from './pending-writes.js';
-import type { WorkBudget } from '../apply-work-budget.js';
+import { joinOperations } from '../block-payload-codec.ts';
+import type { Done } from './pending-writes.ts';
+import type { WorkBudget } from '../apply-work-budget.ts';
 
 /** The writes that are proposed together as one block. */
 export interface WriteBatch<R> {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import type { Block } from '../../core/block.js';
-import { ZXID_ZERO } from '../../core/zxid.js';
-import { copySourceOf } from './backup-source.js';
+import type { Block } from '../../core/block.ts';
+import { ZXID_ZERO } from '../../core/zxid.ts';
+import { copySourceOf } from './backup-source.ts';
 
 const blocks = [1, 2, 3].map((firstCounter) => ({ epoch: 1, firstCounter, count: 1 }) as Block);
 const sourceWith = (kind: 'gone' | 'blocks') =>

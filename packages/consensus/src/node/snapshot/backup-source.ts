@@ -1,10 +1,10 @@
-import { endsAfter, type Block } from '../../core/block.js';
-import type { ConsensusCore } from '../../core/consensus-core.js';
-import { minZxid, sameZxid, type Zxid } from '../../core/zxid.js';
-import type { SnapshotPacer } from './snapshot-pacer.js';
-import type { LogStore } from '../ports.js';
-import { splitSnapshot, type StateSnapshot } from './snapshot-prefix.js';
-import type { Snapshots, UnsavedSnapshot } from './snapshots.js';
+import { endsAfter, type Block } from '../../core/block.ts';
+import type { ConsensusCore } from '../../core/consensus-core.ts';
+import { minZxid, sameZxid, type Zxid } from '../../core/zxid.ts';
+import type { SnapshotPacer } from './snapshot-pacer.ts';
+import type { LogStore } from '../ports.ts';
+import { splitSnapshot, type StateSnapshot } from './snapshot-prefix.ts';
+import type { Snapshots, UnsavedSnapshot } from './snapshots.ts';
 
 /** Read access to the committed data of a running node, for backups. */
 export interface CopySource {

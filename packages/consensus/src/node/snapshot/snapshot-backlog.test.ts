@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { SnapshotBacklog } from './snapshot-backlog.js';
+import { SnapshotBacklog } from './snapshot-backlog.ts';
 
 const MIB = 1 << 20;
 const at = (counter: number) => ({ epoch: 1, counter });

@@ -1,5 +1,5 @@
-import { compareZxid, type Zxid } from '../../core/zxid.js';
-import type { Clock } from '../ports.js';
+import { compareZxid, type Zxid } from '../../core/zxid.ts';
+import type { Clock } from '../ports.ts';
 
 /** From this share of `bytesMax` on, the backlog is urgent. */
 const URGENT_SHARE = 0.25;

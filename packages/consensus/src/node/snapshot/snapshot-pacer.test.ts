@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { SnapshotPacer } from './snapshot-pacer.js';
-import { TestClock } from '../../testing/test-clock.js';
+import { SnapshotPacer } from './snapshot-pacer.ts';
+import { TestClock } from '../../testing/test-clock.ts';
 
 const MB = 1_000_000;
 

@@ -1,4 +1,4 @@
-import type { Clock } from '../ports.js';
+import type { Clock } from '../ports.ts';
 
 /** Snapshot work may use at most 1 / WORK_PARTS of the event loop's time. */
 const WORK_PARTS = 5;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { LoggedMemberList } from '../../core/member-list.js';
-import { pattern, sampleMemberList } from '../../testing/log-samples.js';
-import { encodeSnapshotPrefix, observePrefix, splitSnapshot } from './snapshot-prefix.js';
+import type { LoggedMemberList } from '../../core/member-list.ts';
+import { pattern, sampleMemberList } from '../../testing/log-samples.ts';
+import { encodeSnapshotPrefix, observePrefix, splitSnapshot } from './snapshot-prefix.ts';
 
 const zxid = { epoch: 2, counter: 9 };
 const logged = { zxid: { epoch: 2, counter: 4 }, list: sampleMemberList(3) };

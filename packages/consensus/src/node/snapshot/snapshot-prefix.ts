@@ -7,15 +7,15 @@
  *
  * If the log has never had a member list, the snapshot is only the state.
  */
-import type { LoggedMemberList } from '../../core/member-list.js';
-import { compareZxid, type Zxid } from '../../core/zxid.js';
+import type { LoggedMemberList } from '../../core/member-list.ts';
+import { compareZxid, type Zxid } from '../../core/zxid.ts';
 import {
   decodeLoggedMemberList,
   encodeLoggedMemberList,
   MEMBER_LIST_BYTES_MAX,
   MemberListError,
-} from '../member-list-codec.js';
-import type { SnapshotReader } from '../ports.js';
+} from '../member-list-codec.ts';
+import type { SnapshotReader } from '../ports.ts';
 
 const MAGIC = new TextEncoder().encode('zkl member list\n');
 const LIST_AT = MAGIC.byteLength + 4;

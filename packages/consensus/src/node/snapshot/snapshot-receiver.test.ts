@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { MemoryLogStore } from '../../memory/memory-log-store.js';
-import { SnapshotReceiver } from './snapshot-receiver.js';
+import { MemoryLogStore } from '../../memory/memory-log-store.ts';
+import { SnapshotReceiver } from './snapshot-receiver.ts';
 
 const ZXID = { epoch: 1, counter: 5 };
 

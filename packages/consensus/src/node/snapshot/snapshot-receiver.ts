@@ -1,9 +1,9 @@
-import type { LoggedMemberList } from '../../core/member-list.js';
-import type { ServerId } from '../../core/server-id.js';
-import { compareZxid, type Zxid } from '../../core/zxid.js';
-import type { LogStore } from '../ports.js';
-import { observePrefix } from './snapshot-prefix.js';
-import { reportingProgress } from './snapshots.js';
+import type { LoggedMemberList } from '../../core/member-list.ts';
+import type { ServerId } from '../../core/server-id.ts';
+import { compareZxid, type Zxid } from '../../core/zxid.ts';
+import type { LogStore } from '../ports.ts';
+import { observePrefix } from './snapshot-prefix.ts';
+import { reportingProgress } from './snapshots.ts';
 
 export interface SnapshotReceiverOptions {
   readonly logStore: LogStore;

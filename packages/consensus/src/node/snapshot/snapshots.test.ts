@@ -1,13 +1,13 @@
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, vi } from 'vitest';
-import { ZXID_ZERO, type Zxid } from '../../core/zxid.js';
-import { LoopbackNetwork } from '../../memory/loopback-network.js';
-import { MemoryLogStore } from '../../memory/memory-log-store.js';
-import { SnapshotPacer } from './snapshot-pacer.js';
-import type { PeerTransport, SnapshotReader } from '../ports.js';
-import { SnapshotBacklog } from './snapshot-backlog.js';
-import { Snapshots, type SnapshotsOptions } from './snapshots.js';
-import { TestClock } from '../../testing/test-clock.js';
+import { ZXID_ZERO, type Zxid } from '../../core/zxid.ts';
+import { LoopbackNetwork } from '../../memory/loopback-network.ts';
+import { MemoryLogStore } from '../../memory/memory-log-store.ts';
+import { SnapshotPacer } from './snapshot-pacer.ts';
+import type { PeerTransport, SnapshotReader } from '../ports.ts';
+import { SnapshotBacklog } from './snapshot-backlog.ts';
+import { Snapshots, type SnapshotsOptions } from './snapshots.ts';
+import { TestClock } from '../../testing/test-clock.ts';
 
 const at = (counter: number): Zxid => ({ epoch: 1, counter });
 const backlogOf = (clock: TestClock) =>

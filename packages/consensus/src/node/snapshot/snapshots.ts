@@ -1,12 +1,12 @@
-import type { LoggedMemberList } from '../../core/member-list.js';
-import type { ServerId } from '../../core/server-id.js';
-import { compareZxid, ZXID_ZERO, type Zxid } from '../../core/zxid.js';
-import { isDiskFull } from '../persister.js';
-import type { SnapshotPacer } from './snapshot-pacer.js';
-import type { Clock, LogStore, PeerTransport, SnapshotReader, StateMachine } from '../ports.js';
-import type { SnapshotBacklog } from './snapshot-backlog.js';
-import { encodeSnapshotPrefix } from './snapshot-prefix.js';
-import { asError } from '../as-error.js';
+import type { LoggedMemberList } from '../../core/member-list.ts';
+import type { ServerId } from '../../core/server-id.ts';
+import { compareZxid, ZXID_ZERO, type Zxid } from '../../core/zxid.ts';
+import { isDiskFull } from '../persister.ts';
+import type { SnapshotPacer } from './snapshot-pacer.ts';
+import type { Clock, LogStore, PeerTransport, SnapshotReader, StateMachine } from '../ports.ts';
+import type { SnapshotBacklog } from './snapshot-backlog.ts';
+import { encodeSnapshotPrefix } from './snapshot-prefix.ts';
+import { asError } from '../as-error.ts';
 
 /**
  * A transfer reports progress to the core every this many chunks. The number is small, because

@@ -1,10 +1,10 @@
 /** The state of the cluster, which the header shows on every page. */
 import { computed, effect, signal, untracked } from '@preact/signals';
 import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
-import { messageOf } from '../format.js';
-import { repeat } from './poll-while-visible.js';
-import { mayInCluster, readableRoots } from './connection.js';
-import { route } from './router.js';
+import { messageOf } from '../format.ts';
+import { repeat } from './poll-while-visible.ts';
+import { mayInCluster, readableRoots } from './connection.ts';
+import { route } from './router.ts';
 
 /** Undefined for a caller without the right `observe`. */
 export const overview = signal<Overview | undefined>(undefined);

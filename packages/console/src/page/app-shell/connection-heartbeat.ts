@@ -1,9 +1,9 @@
 import { signal } from '@preact/signals';
 import { isZklError } from '@zkl/client-sdk/web';
-import { messageOf } from '../format.js';
-import { repeat } from './poll-while-visible.js';
-import { client, recordIdentity, refusal } from './connection.js';
-import { isProxied } from './credentials.js';
+import { messageOf } from '../format.ts';
+import { repeat } from './poll-while-visible.ts';
+import { client, recordIdentity, refusal } from './connection.ts';
+import { isProxied } from './credentials.ts';
 
 export interface Outage {
   /** The time of the last response. */

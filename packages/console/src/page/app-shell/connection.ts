@@ -1,7 +1,7 @@
 /** The page's one client, which calls the server that the page came from, and its identity. */
 import { batch, computed, signal } from '@preact/signals';
 import { createClient, type Client, type Identity } from '@zkl/client-sdk/web';
-import { allowsCluster, allowsPath, readableRootsOf, type Rights } from './rights.js';
+import { allowsCluster, allowsPath, readableRootsOf, type Rights } from './rights.ts';
 
 const ENDPOINT = new URL('..', location.href).href;
 const NO_RIGHTS: Rights = { policyEnforced: true, grants: [], clusterRights: [] };

@@ -16,7 +16,7 @@ async function load(url: string, openStorage: () => object) {
     vi.stubGlobal(name, undefined);
     Object.defineProperty(globalThis, name, { get: openStorage, configurable: true });
   }
-  return import('./credentials.js');
+  return import('./credentials.ts');
 }
 
 it('keeps the token and the drafts of another cluster on the same origin when signing out', async () => {
@@ -35,8 +35,8 @@ it('keeps the token and the drafts of another cluster on the same origin when si
     removeItem: (key: string) => Reflect.deleteProperty(items, key),
   });
   await load('http://127.0.0.1/test/console/', () => items);
-  const { signOut } = await import('../sign-out.js');
-  (await import('./connection.js')).recordIdentity({ caller: 'ops' } as Identity);
+  const { signOut } = await import('../sign-out.ts');
+  (await import('./connection.ts')).recordIdentity({ caller: 'ops' } as Identity);
   vi.stubGlobal('confirm', () => true);
   signOut();
   expect({ ...items }).toEqual(other);

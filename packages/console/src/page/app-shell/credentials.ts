@@ -1,8 +1,8 @@
 /** Signing in and out. A token is kept in memory, or on request in `sessionStorage`. */
 import { batch } from '@preact/signals';
 import type { Client } from '@zkl/client-sdk/web';
-import { adoptClient, caller, connect, forgetCaller, isOtherCaller, recordIdentity } from './connection.js';
-import { originStorage, tabStorage, TOKEN_KEY } from './browser-storage.js';
+import { adoptClient, caller, connect, forgetCaller, isOtherCaller, recordIdentity } from './connection.ts';
+import { originStorage, tabStorage, TOKEN_KEY } from './browser-storage.ts';
 
 /**
  * The secret of `zkl console` is worthless once that process has ended, so it may outlive the tab.

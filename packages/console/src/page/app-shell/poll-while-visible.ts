@@ -2,7 +2,7 @@
 import { computed, effect, signal } from '@preact/signals';
 import type { Client } from '@zkl/client-sdk/web';
 import { useEffect, useState } from 'preact/hooks';
-import { client, refusal } from './connection.js';
+import { client, refusal } from './connection.ts';
 
 /** How long a page keeps its stream after it has lost the focus. */
 const UNFOCUSED_STREAM_MS = 10_000;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { allowsCluster, allowsPath, readableRootsOf, type Rights } from './rights.js';
+import { allowsCluster, allowsPath, readableRootsOf, type Rights } from './rights.ts';
 
 const rightsOf = (grants: Record<string, string>, policyEnforced = true): Rights => ({
   policyEnforced,

@@ -1,6 +1,6 @@
 /** What a caller may do. This only decides what the page offers: the server enforces the policy. */
 import type { Identity } from '@zkl/client-sdk/web';
-import { isWithin } from '../znode-paths.js';
+import { isWithin } from '../znode-paths.ts';
 
 export type Rights = Pick<Identity, 'policyEnforced' | 'grants' | 'clusterRights'>;
 

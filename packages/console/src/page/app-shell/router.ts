@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { linkTo, parseRoute } from './view-links.js';
+import { linkTo, parseRoute } from './view-links.ts';
 
 export const route = signal(parseRoute(location.hash));
 addEventListener('hashchange', () => (route.value = parseRoute(location.hash)));

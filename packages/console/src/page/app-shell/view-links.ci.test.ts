@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { linkTo, parseRoute } from './view-links.js';
+import { linkTo, parseRoute } from './view-links.ts';
 
 it.each(['/', '/a/b', '/100%/#?&', '/<b>ü 😀', '/code=x'])('carries the path %s through a link', (path) => {
   expect(parseRoute(new URL(linkTo('tree', path), 'http://localhost/').hash)).toEqual({ page: 'tree', path });

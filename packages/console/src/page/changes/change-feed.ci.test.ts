@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ChangeFeed, ENTRIES_MAX, PARENTS_MAX, RATE_WINDOW_MS } from './change-feed.js';
-import { previewChange, previewValue } from '../value/value-preview.js';
+import { ChangeFeed, ENTRIES_MAX, PARENTS_MAX, RATE_WINDOW_MS } from './change-feed.ts';
+import { previewChange, previewValue } from '../value/value-preview.ts';
 
 const change = (path: string, zxid = 1) => ({ type: 'set', path, zxid: BigInt(zxid) }) as const;
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -1,6 +1,6 @@
 import type { ChangeEvent } from '@zkl/client-sdk/web';
-import { parentOf } from '../znode-paths.js';
-import { previewChange, type ChangePreview } from '../value/value-preview.js';
+import { parentOf } from '../znode-paths.ts';
+import { previewChange, type ChangePreview } from '../value/value-preview.ts';
 
 /** The number of recent entries that are kept. */
 export const ENTRIES_MAX = 2_000;

@@ -1,11 +1,11 @@
 import { useLayoutEffect } from 'preact/hooks';
-import { timeOfDay, zoneAt } from '../format.js';
-import { useRows } from '../tree/use-virtual-rows.js';
-import { Empty } from '../ui/empty-state.js';
-import { PathLink } from '../ui/path-link.js';
-import { Zxid } from '../ui/zxid.js';
-import type { ChangePreview } from '../value/value-preview.js';
-import type { FeedEntry } from './change-feed.js';
+import { timeOfDay, zoneAt } from '../format.ts';
+import { useRows } from '../tree/use-virtual-rows.ts';
+import { Empty } from '../ui/empty-state.tsx';
+import { PathLink } from '../ui/path-link.tsx';
+import { Zxid } from '../ui/zxid.tsx';
+import type { ChangePreview } from '../value/value-preview.ts';
+import type { FeedEntry } from './change-feed.ts';
 
 const ROW_PX = 40;
 

@@ -1,17 +1,17 @@
 import { signal } from '@preact/signals';
 import { Pause, Play } from 'lucide';
 import { useState } from 'preact/hooks';
-import { count, escapeControls } from '../format.js';
-import { usePolled } from '../app-shell/poll-while-visible.js';
-import { LOCAL, may, readableRoots, refusal } from '../app-shell/connection.js';
-import { outage } from '../app-shell/connection-heartbeat.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { navigate, route } from '../app-shell/router.js';
-import { isWithin } from '../znode-paths.js';
-import { Icon } from '../ui/icon.js';
-import { ENTRIES_MAX, type FeedSnapshot } from './change-feed.js';
-import { ChangeTable } from './change-table.js';
-import { useFeed } from './use-feed.js';
+import { count, escapeControls } from '../format.ts';
+import { usePolled } from '../app-shell/poll-while-visible.ts';
+import { LOCAL, may, readableRoots, refusal } from '../app-shell/connection.ts';
+import { outage } from '../app-shell/connection-heartbeat.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { navigate, route } from '../app-shell/router.ts';
+import { isWithin } from '../znode-paths.ts';
+import { Icon } from '../ui/icon.tsx';
+import { ENTRIES_MAX, type FeedSnapshot } from './change-feed.ts';
+import { ChangeTable } from './change-table.tsx';
+import { useFeed } from './use-feed.ts';
 
 const rate = (perSecond: number): string =>
   perSecond > 0 && perSecond < 9.95 ? perSecond.toFixed(1) : count(Math.round(perSecond));

@@ -1,11 +1,11 @@
 import { effect } from '@preact/signals';
 import type { WatchEvent } from '@zkl/client-sdk/web';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { messageOf } from '../format.js';
-import { repeat } from '../app-shell/poll-while-visible.js';
-import { caller, client } from '../app-shell/connection.js';
-import { watchChanges, type WatchPosition } from '../tree/watch-changes.js';
-import { ChangeFeed, type FeedSnapshot } from './change-feed.js';
+import { messageOf } from '../format.ts';
+import { repeat } from '../app-shell/poll-while-visible.ts';
+import { caller, client } from '../app-shell/connection.ts';
+import { watchChanges, type WatchPosition } from '../tree/watch-changes.ts';
+import { ChangeFeed, type FeedSnapshot } from './change-feed.ts';
 
 const RENDER_MS = 250;
 const RETRY_MS = 2_000;

@@ -1,7 +1,7 @@
 import { Inspector, missingClientsNotes, type ClientUsage } from '@zkl/client-sdk/inspect';
-import { bytes, count, escapeControls, messageOf } from '../format.js';
-import { usePolled } from '../app-shell/poll-while-visible.js';
-import { Empty } from '../ui/empty-state.js';
+import { bytes, count, escapeControls, messageOf } from '../format.ts';
+import { usePolled } from '../app-shell/poll-while-visible.ts';
+import { Empty } from '../ui/empty-state.tsx';
 
 const rate = (value: number): string => (value > 0 && value < 10 ? value.toFixed(1) : count(Math.round(value)));
 

@@ -1,11 +1,11 @@
 import type { MemberOverview, MemberStatus, Overview, RoleChange } from '@zkl/client-sdk/inspect';
 import { describe, expect, it } from 'vitest';
-import { memberStateOf } from '../../status/quorum.js';
-import { gridValues } from './chart-scale.js';
-import { eventsOf } from './events.js';
-import { notesOf, summarizeHealth } from './health.js';
-import { isSafeToStop, lagOf } from './member-summary.js';
-import { layOutRing, RING_WIDTH } from './ring-layout.js';
+import { memberStateOf } from '../../status/quorum.ts';
+import { gridValues } from './chart-scale.ts';
+import { eventsOf } from './events.ts';
+import { notesOf, summarizeHealth } from './health.ts';
+import { isSafeToStop, lagOf } from './member-summary.ts';
+import { layOutRing, RING_WIDTH } from './ring-layout.ts';
 
 const status = (fields: Partial<MemberStatus> = {}) =>
   ({ serving: true, role: 'following', dataBytes: 1, dataBytesMax: 1_000, peers: [], ...fields }) as MemberStatus;

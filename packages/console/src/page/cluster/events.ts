@@ -3,7 +3,7 @@
  * frozen records its stop only when it wakes up, so the time since a stop is a lower bound.
  */
 import type { MemberChange, MemberOverview, Overview, RoleChange } from '@zkl/client-sdk/inspect';
-import { duration } from '../format.js';
+import { duration } from '../format.ts';
 
 export interface ClusterEvent {
   readonly atMs: number;

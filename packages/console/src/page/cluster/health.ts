@@ -1,9 +1,9 @@
 import type { Note, Overview } from '@zkl/client-sdk/inspect';
-import type { Problem } from '../../status/find-problems.js';
-import { toleratedFailuresOf } from '../../status/election-failure-tolerance.js';
-import { isServing, majorityOf, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.js';
-import { duration, plural } from '../format.js';
-import { votersOf } from './member-summary.js';
+import type { Problem } from '../../status/find-problems.ts';
+import { toleratedFailuresOf } from '../../status/election-failure-tolerance.ts';
+import { isServing, majorityOf, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.ts';
+import { duration, plural } from '../format.ts';
+import { votersOf } from './member-summary.ts';
 
 export interface Health {
   readonly tone: 'good' | 'warn' | 'bad';

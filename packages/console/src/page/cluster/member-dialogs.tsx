@@ -1,7 +1,7 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import { client } from '../app-shell/connection.js';
-import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { votersOf } from './member-summary.js';
+import { client } from '../app-shell/connection.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { votersOf } from './member-summary.ts';
 
 export interface MemberDialogProps {
   readonly overview: Overview;

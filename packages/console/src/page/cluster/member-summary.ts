@@ -1,8 +1,8 @@
 /** What the cluster page says about one member. */
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import { indispensableVotersOf } from '../../status/election-failure-tolerance.js';
-import { isServing, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.js';
-import { bytes, counterOf, epochOf, plural } from '../format.js';
+import { indispensableVotersOf } from '../../status/election-failure-tolerance.ts';
+import { isServing, memberStateOf, spareVotersOf, type MemberState } from '../../status/quorum.ts';
+import { bytes, counterOf, epochOf, plural } from '../format.ts';
 
 /** The CSS class that a member is drawn with. */
 export function classOf(state: MemberState): string {

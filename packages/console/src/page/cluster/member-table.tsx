@@ -1,13 +1,13 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
 import type { ComponentType } from 'preact';
 import { useState } from 'preact/hooks';
-import { memberStateOf } from '../../status/quorum.js';
-import { bytes, count, epochClass, escapeControls, shortDuration } from '../format.js';
-import { mayInCluster } from '../app-shell/connection.js';
-import { TableHead } from '../ui/table-head.js';
-import { Zxid } from '../ui/zxid.js';
-import { RemoveDialog, TransferDialog, type MemberDialogProps } from './member-dialogs.js';
-import { classOf, isSafeToStop, lagOf, votersOf } from './member-summary.js';
+import { memberStateOf } from '../../status/quorum.ts';
+import { bytes, count, epochClass, escapeControls, shortDuration } from '../format.ts';
+import { mayInCluster } from '../app-shell/connection.ts';
+import { TableHead } from '../ui/table-head.tsx';
+import { Zxid } from '../ui/zxid.tsx';
+import { RemoveDialog, TransferDialog, type MemberDialogProps } from './member-dialogs.tsx';
+import { classOf, isSafeToStop, lagOf, votersOf } from './member-summary.ts';
 
 const COLUMNS = ['Server', 'Role', 'Safe to stop', 'Applied', 'Lag', 'Sessions', 'Log', 'Version', 'Uptime'];
 

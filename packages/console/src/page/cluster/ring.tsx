@@ -1,9 +1,9 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
-import { isServing, memberStateOf } from '../../status/quorum.js';
-import { epochClass } from '../format.js';
-import { CROWN } from '../ui/icon.js';
-import { classOf } from './member-summary.js';
-import { layOutRing, RING_WIDTH, type Place } from './ring-layout.js';
+import { isServing, memberStateOf } from '../../status/quorum.ts';
+import { epochClass } from '../format.ts';
+import { CROWN } from '../ui/icon.tsx';
+import { classOf } from './member-summary.ts';
+import { layOutRing, RING_WIDTH, type Place } from './ring-layout.ts';
 
 const reportsConnection = (from: MemberOverview, to: MemberOverview): boolean =>
   from.status?.peers.some(({ serverId, connected }) => connected && serverId === to.serverId) === true;

@@ -1,6 +1,6 @@
 import type { Overview } from '@zkl/client-sdk/inspect';
-import { count, epochClass, plural } from '../format.js';
-import { gridValues } from './chart-scale.js';
+import { count, epochClass, plural } from '../format.ts';
+import { gridValues } from './chart-scale.ts';
 
 const SECONDS = 60;
 

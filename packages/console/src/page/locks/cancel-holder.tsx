@@ -1,10 +1,10 @@
 import type { LockEntry } from '@zkl/client-sdk/inspect';
 import { cancelLock } from '@zkl/client-sdk/internal/tools';
-import { cancelLockCommand } from '../value/equivalent-commands.js';
-import { client } from '../app-shell/connection.js';
-import { escapeControls } from '../format.js';
-import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { parentOf } from '../znode-paths.js';
+import { cancelLockCommand } from '../value/equivalent-commands.ts';
+import { client } from '../app-shell/connection.ts';
+import { escapeControls } from '../format.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { parentOf } from '../znode-paths.ts';
 
 const PROBLEMS = {
   notHeld: 'Nothing was cancelled: this holder no longer has the lock.',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeData } from './describe-holder-data.js';
+import { describeData } from './describe-holder-data.ts';
 
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 

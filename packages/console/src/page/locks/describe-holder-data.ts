@@ -1,6 +1,6 @@
 import type { LockEntry } from '@zkl/client-sdk/inspect';
-import { escapeControls, hexOf, plural } from '../format.js';
-import { decodeText } from '../value/value-text.js';
+import { escapeControls, hexOf, plural } from '../format.ts';
+import { decodeText } from '../value/value-text.ts';
 
 const CHARS_SHOWN = 60;
 

@@ -2,17 +2,17 @@ import type { LockEntry, LockInfo, LockMode, SessionInfo } from '@zkl/client-sdk
 import { BookOpen, Crown, LayoutGrid, Lock, Ticket, TriangleAlert, type IconNode } from 'lucide';
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
-import { conflictNote } from '../../texts/lock-conflict-note.js';
-import { describeBacklog } from '../../texts/semaphore-backlog.js';
-import { count, duration, escapeControls, hex, plural } from '../format.js';
-import { may, mayInCluster } from '../app-shell/connection.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { clientLabel } from '../sessions/client-label.js';
-import { SessionState } from '../sessions/session-state.js';
-import { Icon } from '../ui/icon.js';
-import { PathLink } from '../ui/path-link.js';
-import { describeData } from './describe-holder-data.js';
-import type { GroupRow, LockRow } from './read-locks.js';
+import { conflictNote } from '../../texts/lock-conflict-note.ts';
+import { describeBacklog } from '../../texts/semaphore-backlog.ts';
+import { count, duration, escapeControls, hex, plural } from '../format.ts';
+import { may, mayInCluster } from '../app-shell/connection.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { clientLabel } from '../sessions/client-label.ts';
+import { SessionState } from '../sessions/session-state.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { PathLink } from '../ui/path-link.tsx';
+import { describeData } from './describe-holder-data.ts';
+import type { GroupRow, LockRow } from './read-locks.ts';
 
 const SHOWN_MAX = 3;
 const OWNERS_SHOWN_MAX = 6;

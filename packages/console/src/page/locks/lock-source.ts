@@ -1,8 +1,8 @@
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { holdsAssignment } from '@zkl/client-sdk/internal/tools';
 import type { Client } from '@zkl/client-sdk/web';
-import { LOCAL, may } from '../app-shell/connection.js';
-import type { LockSource } from './read-locks.js';
+import { LOCAL, may } from '../app-shell/connection.ts';
+import type { LockSource } from './read-locks.ts';
 
 const parentOfPartitions = (path: string): string => /^(.+)\/partitions\/[^/]+$/.exec(path)?.[1] ?? '';
 

@@ -1,6 +1,6 @@
 import type { ListLocksOptions, LockEntry, LockInfo } from '@zkl/client-sdk/inspect';
 import { expect, it } from 'vitest';
-import { foldGroups, readLocks, type LockView } from './read-locks.js';
+import { foldGroups, readLocks, type LockView } from './read-locks.ts';
 
 const SILENT = 99;
 

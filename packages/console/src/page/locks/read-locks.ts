@@ -1,8 +1,8 @@
 /** Reads the locks that the page shows, and puts those that need attention first. */
 import { findDeadlocks, type Inspector, type ListLocksOptions, type LockInfo } from '@zkl/client-sdk/inspect';
-import { withAllHolders } from '../../status/deadlocks.js';
-import { isWithin } from '../znode-paths.js';
-import { isExpiring } from '../sessions/group-sessions.js';
+import { withAllHolders } from '../../status/deadlocks.ts';
+import { isWithin } from '../znode-paths.ts';
+import { isExpiring } from '../sessions/group-sessions.ts';
 
 /** The number of rows. The partitions of a group are one row, and are read in larger pages. */
 const PAGE_SIZE = 50;

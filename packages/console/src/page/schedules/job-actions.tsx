@@ -1,13 +1,13 @@
 import { Schedules, SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
 import { useState } from 'preact/hooks';
-import { escapeControls, escapeLines } from '../format.js';
-import { client, may } from '../app-shell/connection.js';
-import { navigate } from '../app-shell/router.js';
-import { nameOf, parentOf } from '../znode-paths.js';
-import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { jobCommand } from '../value/equivalent-commands.js';
-import { Time } from './job-facts.js';
-import type { Job } from './read-jobs.js';
+import { escapeControls, escapeLines } from '../format.ts';
+import { client, may } from '../app-shell/connection.ts';
+import { navigate } from '../app-shell/router.ts';
+import { nameOf, parentOf } from '../znode-paths.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { jobCommand } from '../value/equivalent-commands.ts';
+import { Time } from './job-facts.tsx';
+import type { Job } from './read-jobs.ts';
 
 /** By the subcommand of `zkl schedules` that does the same. */
 const ACTIONS = {

@@ -1,14 +1,14 @@
 import type { JobRun } from '@zkl/client-sdk/web';
-import { describeInstances } from '../../texts/job-summary.js';
-import { escapeControls, escapeLines } from '../format.js';
-import { may } from '../app-shell/connection.js';
-import { Empty } from '../ui/empty-state.js';
-import { Fact } from '../ui/fact.js';
-import { PathLink } from '../ui/path-link.js';
-import { TableHead } from '../ui/table-head.js';
-import { JobActions } from './job-actions.js';
-import { durationOf, Expression, Outcome, State, Time, TimeFromNow } from './job-facts.js';
-import type { Job } from './read-jobs.js';
+import { describeInstances } from '../../texts/job-summary.ts';
+import { escapeControls, escapeLines } from '../format.ts';
+import { may } from '../app-shell/connection.ts';
+import { Empty } from '../ui/empty-state.tsx';
+import { Fact } from '../ui/fact.tsx';
+import { PathLink } from '../ui/path-link.tsx';
+import { TableHead } from '../ui/table-head.tsx';
+import { JobActions } from './job-actions.tsx';
+import { durationOf, Expression, Outcome, State, Time, TimeFromNow } from './job-facts.tsx';
+import type { Job } from './read-jobs.ts';
 
 export const JobDetails = ({ job }: { readonly job: Job }) => (
   <>

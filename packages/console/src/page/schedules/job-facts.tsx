@@ -1,9 +1,9 @@
 /** The facts that both the list and a job's own view show. */
 import type { JobRun } from '@zkl/client-sdk/web';
-import { describeRun, describeTook } from '../../texts/job-summary.js';
-import { ago, duration, escapeControls, shortDuration } from '../format.js';
-import { serverNowMs } from '../app-shell/cluster-state.js';
-import type { Job } from './read-jobs.js';
+import { describeRun, describeTook } from '../../texts/job-summary.ts';
+import { ago, duration, escapeControls, shortDuration } from '../format.ts';
+import { serverNowMs } from '../app-shell/cluster-state.ts';
+import type { Job } from './read-jobs.ts';
 
 const TONES: Readonly<Record<JobRun['outcome'], string>> = {
   succeeded: 'good',

@@ -1,15 +1,15 @@
 import { SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
-import { lastRunOf } from '../../texts/job-summary.js';
-import { count, escapeControls, escapeLines, plural } from '../format.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { navigate } from '../app-shell/router.js';
-import { useKeptState } from '../app-shell/use-kept-state.js';
-import { Empty } from '../ui/empty-state.js';
-import { Pager, usePaging } from '../ui/pager.js';
-import { SearchField } from '../ui/search-field.js';
-import { TableHead } from '../ui/table-head.js';
-import { durationOf, Expression, Outcome, State, TimeFromNow } from './job-facts.js';
-import type { Job } from './read-jobs.js';
+import { lastRunOf } from '../../texts/job-summary.ts';
+import { count, escapeControls, escapeLines, plural } from '../format.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { navigate } from '../app-shell/router.ts';
+import { useKeptState } from '../app-shell/use-kept-state.ts';
+import { Empty } from '../ui/empty-state.tsx';
+import { Pager, usePaging } from '../ui/pager.tsx';
+import { SearchField } from '../ui/search-field.tsx';
+import { TableHead } from '../ui/table-head.tsx';
+import { durationOf, Expression, Outcome, State, TimeFromNow } from './job-facts.tsx';
+import type { Job } from './read-jobs.ts';
 
 const PAGE_SIZE = 50;
 

@@ -11,10 +11,10 @@ import {
   jobStatusOf,
 } from '@zkl/client-sdk/internal/tools';
 import type { Client, JobStatus } from '@zkl/client-sdk/web';
-import { isRunningLong, jobStates } from '../../texts/job-summary.js';
-import { serverNowMs } from '../app-shell/cluster-state.js';
-import { LOCAL } from '../app-shell/connection.js';
-import { childOf, nameOf, parentOf } from '../znode-paths.js';
+import { isRunningLong, jobStates } from '../../texts/job-summary.ts';
+import { serverNowMs } from '../app-shell/cluster-state.ts';
+import { LOCAL } from '../app-shell/connection.ts';
+import { childOf, nameOf, parentOf } from '../znode-paths.ts';
 
 export interface Job extends JobStatus {
   readonly path: string;

@@ -1,9 +1,9 @@
-import { messageOf } from '../format.js';
-import { may } from '../app-shell/connection.js';
-import { route } from '../app-shell/router.js';
-import { JobDetails } from './job-details.js';
-import { JobList } from './job-list.js';
-import { useJobs } from './use-jobs.js';
+import { messageOf } from '../format.ts';
+import { may } from '../app-shell/connection.ts';
+import { route } from '../app-shell/router.ts';
+import { JobDetails } from './job-details.tsx';
+import { JobList } from './job-list.tsx';
+import { useJobs } from './use-jobs.ts';
 
 /** The address has the path of a job, or of a parent of jobs. */
 export function SchedulesPage() {

@@ -1,7 +1,7 @@
 import { useRef } from 'preact/hooks';
-import { usePolled, type Polled } from '../app-shell/poll-while-visible.js';
-import { readableRoots } from '../app-shell/connection.js';
-import { readJobs, type Job } from './read-jobs.js';
+import { usePolled, type Polled } from '../app-shell/poll-while-visible.ts';
+import { readableRoots } from '../app-shell/connection.ts';
+import { readJobs, type Job } from './read-jobs.ts';
 
 const JOB_INTERVAL_MS = 1_000;
 /** For a list, the server scans its table of znodes. */

@@ -1,11 +1,11 @@
 import { Inspector, type SessionInfo } from '@zkl/client-sdk/inspect';
-import { count, duration, escapeControls, hex, messageOf, plural } from '../format.js';
-import { usePolled } from '../app-shell/poll-while-visible.js';
-import { leadership } from '../app-shell/cluster-state.js';
-import { client } from '../app-shell/connection.js';
-import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { reportFailure } from '../ui/action-failures.js';
-import { clientLabel } from './client-label.js';
+import { count, duration, escapeControls, hex, messageOf, plural } from '../format.ts';
+import { usePolled } from '../app-shell/poll-while-visible.ts';
+import { leadership } from '../app-shell/cluster-state.ts';
+import { client } from '../app-shell/connection.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { reportFailure } from '../ui/action-failures.tsx';
+import { clientLabel } from './client-label.ts';
 
 const PATHS_SHOWN_MAX = 8;
 

@@ -1,6 +1,6 @@
 import type { SessionClient, SessionInfo } from '@zkl/client-sdk/inspect';
 import { expect, it } from 'vitest';
-import { groupSessions } from './group-sessions.js';
+import { groupSessions } from './group-sessions.ts';
 
 const session = (id: number, client?: Partial<SessionClient>, silent = false) =>
   ({ sessionId: BigInt(id), client, silent, ending: false }) as SessionInfo;

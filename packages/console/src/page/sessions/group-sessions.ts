@@ -1,5 +1,5 @@
 import type { SessionInfo } from '@zkl/client-sdk/inspect';
-import { clientLabel } from './client-label.js';
+import { clientLabel } from './client-label.ts';
 
 /** The sessions of one client. */
 export interface SessionGroup {

@@ -1,7 +1,7 @@
 import type { ListSessionsOptions, SessionClient, SessionInfo } from '@zkl/client-sdk/inspect';
 import { expect, it } from 'vitest';
-import { clientLabel } from './client-label.js';
-import { parseSessionId, searchSessions } from './search-sessions.js';
+import { clientLabel } from './client-label.ts';
+import { parseSessionId, searchSessions } from './search-sessions.ts';
 
 const session = (id: number, client?: Partial<SessionClient>) => ({ sessionId: BigInt(id), client }) as SessionInfo;
 

@@ -1,6 +1,6 @@
 import type { Inspector, SessionInfo } from '@zkl/client-sdk/inspect';
-import { hex } from '../format.js';
-import { clientLabel } from './client-label.js';
+import { hex } from '../format.ts';
+import { clientLabel } from './client-label.ts';
 
 export const MATCHES_MAX = 50;
 

@@ -1,11 +1,11 @@
 import { Inspector } from '@zkl/client-sdk/inspect';
-import { count, hex, messageOf, plural } from '../format.js';
-import { usePolled } from '../app-shell/poll-while-visible.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { Empty } from '../ui/empty-state.js';
-import { EntryLink } from '../ui/path-link.js';
-import { clientLabel } from './client-label.js';
-import { SessionTable } from './session-table.js';
+import { count, hex, messageOf, plural } from '../format.ts';
+import { usePolled } from '../app-shell/poll-while-visible.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { Empty } from '../ui/empty-state.tsx';
+import { EntryLink } from '../ui/path-link.tsx';
+import { clientLabel } from './client-label.ts';
+import { SessionTable } from './session-table.tsx';
 
 export function SessionDetails({ sessionId }: { readonly sessionId: bigint }) {
   const { value: page, error } = usePolled(

@@ -1,5 +1,5 @@
 import type { SessionInfo } from '@zkl/client-sdk/inspect';
-import { duration } from '../format.js';
+import { duration } from '../format.ts';
 
 export function SessionState({ session }: { readonly session: SessionInfo }) {
   const { expiresInMs, ending, silent, isLease } = session;

@@ -1,17 +1,17 @@
 import type { SessionInfo } from '@zkl/client-sdk/inspect';
 import { ChevronDown, ChevronRight } from 'lucide';
 import { useState } from 'preact/hooks';
-import { isDisconnected } from '../../texts/is-session-disconnected.js';
-import { count, escapeControls, hex } from '../format.js';
-import { mayInCluster } from '../app-shell/connection.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { Icon } from '../ui/icon.js';
-import { EntryLink } from '../ui/path-link.js';
-import { TableHead } from '../ui/table-head.js';
-import { clientLabel } from './client-label.js';
-import { EndSessionDialog } from './end-session.js';
-import { groupSessions, isExpiring, type SessionGroup } from './group-sessions.js';
-import { SessionState } from './session-state.js';
+import { isDisconnected } from '../../texts/is-session-disconnected.ts';
+import { count, escapeControls, hex } from '../format.ts';
+import { mayInCluster } from '../app-shell/connection.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { Icon } from '../ui/icon.tsx';
+import { EntryLink } from '../ui/path-link.tsx';
+import { TableHead } from '../ui/table-head.tsx';
+import { clientLabel } from './client-label.ts';
+import { EndSessionDialog } from './end-session.tsx';
+import { groupSessions, isExpiring, type SessionGroup } from './group-sessions.ts';
+import { SessionState } from './session-state.tsx';
 
 const COLUMNS = ['Client', 'Caller', 'Address', 'Server', 'Session', 'Timeout', 'State', 'Ephemeral znodes'];
 

@@ -1,16 +1,16 @@
 import { Inspector, type SessionPage } from '@zkl/client-sdk/inspect';
 import { isZklError, type Client } from '@zkl/client-sdk/web';
 import { useEffect, useMemo } from 'preact/hooks';
-import { messageOf, plural } from '../format.js';
-import { usePolled } from '../app-shell/poll-while-visible.js';
-import { route } from '../app-shell/router.js';
-import { useKeptState } from '../app-shell/use-kept-state.js';
-import { Empty } from '../ui/empty-state.js';
-import { Pager, usePaging } from '../ui/pager.js';
-import { SearchField } from '../ui/search-field.js';
-import { MATCHES_MAX, parseSessionId, searchSessions } from './search-sessions.js';
-import { SessionDetails } from './session-details.js';
-import { SessionTable } from './session-table.js';
+import { messageOf, plural } from '../format.ts';
+import { usePolled } from '../app-shell/poll-while-visible.ts';
+import { route } from '../app-shell/router.ts';
+import { useKeptState } from '../app-shell/use-kept-state.ts';
+import { Empty } from '../ui/empty-state.tsx';
+import { Pager, usePaging } from '../ui/pager.tsx';
+import { SearchField } from '../ui/search-field.tsx';
+import { MATCHES_MAX, parseSessionId, searchSessions } from './search-sessions.ts';
+import { SessionDetails } from './session-details.tsx';
+import { SessionTable } from './session-table.tsx';
 
 /** The server's maximum, because only the sessions of one page can be grouped by client. */
 const PAGE_SIZE = 500;

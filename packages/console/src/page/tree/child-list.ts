@@ -1,9 +1,9 @@
 import type { Client, WatchEvent, WatchOptions } from '@zkl/client-sdk/web';
-import { messageOf } from '../format.js';
-import { nameOf } from '../znode-paths.js';
-import { loadRange } from './load-child-names.js';
-import { covers, updateRange, type NameRange } from './child-name-range.js';
-import type { Listing } from './tree-rows.js';
+import { messageOf } from '../format.ts';
+import { nameOf } from '../znode-paths.ts';
+import { loadRange } from './load-child-names.ts';
+import { covers, updateRange, type NameRange } from './child-name-range.ts';
+import type { Listing } from './tree-rows.ts';
 
 /** Changes are collected for this long, because applying a batch copies the list. */
 const BATCH_MS = 100;

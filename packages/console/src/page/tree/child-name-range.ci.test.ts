@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { covers, updateRange, type NameRange } from './child-name-range.js';
+import { covers, updateRange, type NameRange } from './child-name-range.ts';
 
 const name = fc.string({ unit: fc.constantFrom('a', 'b', 'é', '\ud7ff', '\uf900'), minLength: 1, maxLength: 3 });
 const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));

@@ -1,4 +1,4 @@
-import { applyChanges } from './sorted-names.js';
+import { applyChanges } from './sorted-names.ts';
 
 /** The maximum number of names that the page holds for one parent. */
 export const NAMES_MAX = 250_000;

@@ -1,5 +1,5 @@
-import { parentOf } from '../znode-paths.js';
-import type { TreeRows } from './tree-rows.js';
+import { parentOf } from '../znode-paths.ts';
+import type { TreeRows } from './tree-rows.ts';
 
 export type KeyAction = { readonly kind: 'move'; readonly index: number } | { readonly kind: 'toggle' | 'activate' };
 

@@ -1,6 +1,6 @@
 import { isZklError, type Client } from '@zkl/client-sdk/web';
-import { childOf } from '../znode-paths.js';
-import type { NameRange } from './child-name-range.js';
+import { childOf } from '../znode-paths.ts';
+import type { NameRange } from './child-name-range.ts';
 
 /** The first page is small, so that the first rows appear quickly. */
 const FIRST_PAGE_SIZE = 200;

@@ -1,10 +1,10 @@
-import { escapeControls, plural } from '../format.js';
-import { may, refusal } from '../app-shell/connection.js';
-import { outage } from '../app-shell/connection-heartbeat.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { route } from '../app-shell/router.js';
-import { draftPaths } from '../value/drafts.js';
-import type { RowStats } from './use-znode-stats.js';
+import { escapeControls, plural } from '../format.ts';
+import { may, refusal } from '../app-shell/connection.ts';
+import { outage } from '../app-shell/connection-heartbeat.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { route } from '../app-shell/router.ts';
+import { draftPaths } from '../value/drafts.ts';
+import type { RowStats } from './use-znode-stats.ts';
 
 export interface TreeFooterProps {
   readonly rowCount: number;

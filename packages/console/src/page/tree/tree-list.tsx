@@ -1,17 +1,17 @@
 import { ChevronDown } from 'lucide';
 import { useLayoutEffect } from 'preact/hooks';
-import { count, escapeControls } from '../format.js';
-import { childOf, parentOf } from '../znode-paths.js';
-import { Icon } from '../ui/icon.js';
-import { draftPaths } from '../value/drafts.js';
-import { TreeFooter } from './tree-footer.js';
-import type { TreeModel } from './tree-model.js';
-import { ROW_PX, rowId, TreeRow } from './tree-row.js';
-import type { Row, TreeRows } from './tree-rows.js';
-import { useRows } from './use-virtual-rows.js';
-import { useStats } from './use-znode-stats.js';
-import { useTreeCursor } from './use-tree-cursor.js';
-import { PARENT_BAR_PX, useScrollAnchor, useScrollToPath } from './use-tree-scroll.js';
+import { count, escapeControls } from '../format.ts';
+import { childOf, parentOf } from '../znode-paths.ts';
+import { Icon } from '../ui/icon.tsx';
+import { draftPaths } from '../value/drafts.ts';
+import { TreeFooter } from './tree-footer.tsx';
+import type { TreeModel } from './tree-model.ts';
+import { ROW_PX, rowId, TreeRow } from './tree-row.tsx';
+import type { Row, TreeRows } from './tree-rows.ts';
+import { useRows } from './use-virtual-rows.ts';
+import { useStats } from './use-znode-stats.ts';
+import { useTreeCursor } from './use-tree-cursor.ts';
+import { PARENT_BAR_PX, useScrollAnchor, useScrollToPath } from './use-tree-scroll.ts';
 
 export interface TreeListProps {
   readonly model: TreeModel;

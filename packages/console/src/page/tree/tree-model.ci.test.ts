@@ -1,8 +1,8 @@
 import { NoNodeError, type Client, type WatchEvent } from '@zkl/client-sdk/web';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { childOf, nameOf, parentOf } from '../znode-paths.js';
-import { TreeModel } from './tree-model.js';
+import { childOf, nameOf, parentOf } from '../znode-paths.ts';
+import { TreeModel } from './tree-model.ts';
 
 type Change = Extract<WatchEvent, { path: string }>;
 

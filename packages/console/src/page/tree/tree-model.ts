@@ -1,6 +1,6 @@
-import { childOf, isWithin, nameOf, parentOf } from '../znode-paths.js';
-import { ChildList, type ListEnvironment } from './child-list.js';
-import { lowerBound } from './sorted-names.js';
+import { childOf, isWithin, nameOf, parentOf } from '../znode-paths.ts';
+import { ChildList, type ListEnvironment } from './child-list.ts';
+import { lowerBound } from './sorted-names.ts';
 
 /** The names that servers reject. */
 const INVALID_NAME = /^\.{0,2}$|[\p{Cc}\p{Cs}\ue000-\uf8ff\ufff0-\u{10ffff}]/u;

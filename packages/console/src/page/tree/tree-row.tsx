@@ -10,9 +10,9 @@ import {
   TriangleAlert,
   Zap,
 } from 'lucide';
-import { bytes, count, escapeControls } from '../format.js';
-import { Icon } from '../ui/icon.js';
-import type { Row } from './tree-rows.js';
+import { bytes, count, escapeControls } from '../format.ts';
+import { Icon } from '../ui/icon.tsx';
+import type { Row } from './tree-rows.ts';
 
 export const ROW_PX = 28;
 export const rowId = (index: number): string => `tree-row-${index}`;

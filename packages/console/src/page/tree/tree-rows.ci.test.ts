@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { childOf } from '../znode-paths.js';
-import { keyAction } from './keyboard-navigation.js';
-import { TreeRows, type Listing } from './tree-rows.js';
+import { childOf } from '../znode-paths.ts';
+import { keyAction } from './keyboard-navigation.ts';
+import { TreeRows, type Listing } from './tree-rows.ts';
 
 function listing(
   names: string[],

@@ -1,6 +1,6 @@
-import { childOf, nameOf, parentOf } from '../znode-paths.js';
-import type { NameRange } from './child-name-range.js';
-import { lowerBound } from './sorted-names.js';
+import { childOf, nameOf, parentOf } from '../znode-paths.ts';
+import type { NameRange } from './child-name-range.ts';
+import { lowerBound } from './sorted-names.ts';
 
 /** What is known about the children of an expanded znode. */
 export interface Listing {

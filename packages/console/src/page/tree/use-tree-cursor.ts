@@ -1,13 +1,13 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { navigate } from '../app-shell/router.js';
-import { childOf } from '../znode-paths.js';
-import { keyAction } from './keyboard-navigation.js';
-import type { TreeModel } from './tree-model.js';
-import { ROW_PX } from './tree-row.js';
-import type { Row, TreeRows } from './tree-rows.js';
-import { PARENT_BAR_PX } from './use-tree-scroll.js';
-import type { VirtualRows } from './use-virtual-rows.js';
-import type { RowStats } from './use-znode-stats.js';
+import { navigate } from '../app-shell/router.ts';
+import { childOf } from '../znode-paths.ts';
+import { keyAction } from './keyboard-navigation.ts';
+import type { TreeModel } from './tree-model.ts';
+import { ROW_PX } from './tree-row.tsx';
+import type { Row, TreeRows } from './tree-rows.ts';
+import { PARENT_BAR_PX } from './use-tree-scroll.ts';
+import type { VirtualRows } from './use-virtual-rows.ts';
+import type { RowStats } from './use-znode-stats.ts';
 
 /** The selection follows the keyboard after this pause, because browsers drop rapid navigations. */
 const SELECT_DELAY_MS = 150;

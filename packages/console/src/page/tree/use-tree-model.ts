@@ -1,9 +1,9 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { repeat } from '../app-shell/poll-while-visible.js';
-import { isWithin } from '../znode-paths.js';
-import { NAMES_MAX } from './child-name-range.js';
-import { TreeModel } from './tree-model.js';
-import { watchChanges } from './watch-changes.js';
+import { repeat } from '../app-shell/poll-while-visible.ts';
+import { isWithin } from '../znode-paths.ts';
+import { NAMES_MAX } from './child-name-range.ts';
+import { TreeModel } from './tree-model.ts';
+import { watchChanges } from './watch-changes.ts';
 
 /** The pause before a list is loaded again after a gap or an error. */
 const RELOAD_MS = 1_000;

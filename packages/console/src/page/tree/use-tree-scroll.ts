@@ -1,8 +1,8 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { TreeModel } from './tree-model.js';
-import { ROW_PX } from './tree-row.js';
-import type { TreeRows } from './tree-rows.js';
-import type { VirtualRows } from './use-virtual-rows.js';
+import type { TreeModel } from './tree-model.ts';
+import { ROW_PX } from './tree-row.tsx';
+import type { TreeRows } from './tree-rows.ts';
+import type { VirtualRows } from './use-virtual-rows.ts';
 
 /** The height of the bar that names the parent of the top rows, and covers them. */
 export const PARENT_BAR_PX = 34;

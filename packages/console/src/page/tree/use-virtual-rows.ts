@@ -1,6 +1,6 @@
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { offsetToReveal, rowWindow, scrollTopAt, type RowWindow } from './virtual-list-geometry.js';
+import { offsetToReveal, rowWindow, scrollTopAt, type RowWindow } from './virtual-list-geometry.ts';
 
 export interface VirtualRows extends RowWindow {
   /** For the scrolling element. It needs one child of `heightPx`, with the rows at `topPx`. */

@@ -1,7 +1,7 @@
 import type { Stat } from '@zkl/client-sdk/web';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { repeat } from '../app-shell/poll-while-visible.js';
-import { LOCAL } from '../app-shell/connection.js';
+import { repeat } from '../app-shell/poll-while-visible.ts';
+import { LOCAL } from '../app-shell/connection.ts';
 
 const REFRESH_MS = 1_000;
 /** How soon a row that has come into view gets its stat. */

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { HEIGHT_MAX_PX, offsetToReveal, rowWindow, scrollTopAt } from './virtual-list-geometry.js';
+import { HEIGHT_MAX_PX, offsetToReveal, rowWindow, scrollTopAt } from './virtual-list-geometry.ts';
 
 const size = fc.record({
   count: fc.oneof(fc.integer({ min: 1, max: 100 }), fc.integer({ min: 1, max: 3_000_000 })),

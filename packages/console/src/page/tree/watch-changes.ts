@@ -1,6 +1,6 @@
 import { effect, signal, untracked } from '@preact/signals';
 import type { Client, WatchEvent, WatchOptions } from '@zkl/client-sdk/web';
-import { updateMode } from '../app-shell/poll-while-visible.js';
+import { updateMode } from '../app-shell/poll-while-visible.ts';
 
 /**
  * A page that must not hold a connection opens its watches for a part of each period. The client

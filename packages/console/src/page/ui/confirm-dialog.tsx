@@ -1,9 +1,9 @@
 import { Terminal } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { escapeControls, failureOf } from '../format.js';
-import { reportFailure } from './action-failures.js';
-import { Icon } from './icon.js';
+import { escapeControls, failureOf } from '../format.ts';
+import { reportFailure } from './action-failures.tsx';
+import { Icon } from './icon.tsx';
 
 export interface ConfirmDialogProps {
   readonly title: string;

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
-import { Empty } from './empty-state.js';
+import { Empty } from './empty-state.tsx';
 
 /** How long after its definition a lazy component is loaded even if nothing shows it. */
 const PRELOAD_DELAY_MS = 2_000;

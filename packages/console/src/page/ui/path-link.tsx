@@ -1,6 +1,6 @@
-import { escapeControls } from '../format.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { nameOf, parentOf } from '../znode-paths.js';
+import { escapeControls } from '../format.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { nameOf, parentOf } from '../znode-paths.ts';
 
 /** A link to a znode in the tree. The name of `emphasized`, the path or an ancestor, is bold. */
 export const PathLink = ({ path, emphasized = path }: { readonly path: string; readonly emphasized?: string }) => (

@@ -1,4 +1,4 @@
-import { epochClass, epochOf, hex, zxidText } from '../format.js';
+import { epochClass, epochOf, hex, zxidText } from '../format.ts';
 
 /** A zxid as `epoch:counter`, in the color of its epoch. */
 export const Zxid = ({ of }: { readonly of: bigint }) => (

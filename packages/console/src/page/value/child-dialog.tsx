@@ -1,9 +1,9 @@
-import { escapeControls } from '../format.js';
-import { client, LOCAL } from '../app-shell/connection.js';
-import { navigate } from '../app-shell/router.js';
-import { childOf } from '../znode-paths.js';
-import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { draftOf, setDraft } from './drafts.js';
+import { escapeControls } from '../format.ts';
+import { client, LOCAL } from '../app-shell/connection.ts';
+import { navigate } from '../app-shell/router.ts';
+import { childOf } from '../znode-paths.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { draftOf, setDraft } from './drafts.ts';
 
 /** Asks for the name of a new child, and starts a draft for it. The znode is created on saving. */
 export function ChildDialog({ path, onClose }: { readonly path: string; readonly onClose: () => void }) {

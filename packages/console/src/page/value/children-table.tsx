@@ -1,10 +1,10 @@
 import type { Client } from '@zkl/client-sdk/web';
-import { previewValue } from './value-preview.js';
-import { ago, bytes, count, escapeControls } from '../format.js';
-import { usePolled } from '../app-shell/poll-while-visible.js';
-import { LOCAL, may } from '../app-shell/connection.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { Empty } from '../ui/empty-state.js';
+import { previewValue } from './value-preview.ts';
+import { ago, bytes, count, escapeControls } from '../format.ts';
+import { usePolled } from '../app-shell/poll-while-visible.ts';
+import { LOCAL, may } from '../app-shell/connection.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { Empty } from '../ui/empty-state.tsx';
 
 const CHILDREN_MAX = 50;
 /** Larger values are not read. */

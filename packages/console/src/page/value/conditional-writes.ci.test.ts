@@ -1,7 +1,7 @@
 import { ZklError, type Stat } from '@zkl/client-sdk/web';
 import { describe, expect, it } from 'vitest';
-import { encodeText } from './value-text.js';
-import { createZnode, deleteZnode, replaceValue, type WriteClient } from './conditional-writes.js';
+import { encodeText } from './value-text.ts';
+import { createZnode, deleteZnode, replaceValue, type WriteClient } from './conditional-writes.ts';
 
 const [OLD, NEW] = [encodeText('old'), encodeText('new')];
 const reviewed = { data: OLD, stat: { mzxid: 7n, dataLength: 3, numChildren: 0 } as Stat };

@@ -3,7 +3,7 @@
  * the mzxid, because the version restarts at 0 when a znode is deleted and created again.
  */
 import { isZklError, type Client, type Stat, type Transaction } from '@zkl/client-sdk/web';
-import { equalData } from './value-text.js';
+import { equalData } from './value-text.ts';
 
 export type WriteClient = Pick<Client, 'exists' | 'get' | 'transaction'>;
 

@@ -1,4 +1,4 @@
-import type { CreateSettings } from './conditional-writes.js';
+import type { CreateSettings } from './conditional-writes.ts';
 
 export interface CreateForm {
   readonly mode: CreateSettings['mode'];

@@ -1,13 +1,13 @@
 import type { LockInfo } from '@zkl/client-sdk/inspect';
 import { findHeldLock } from '@zkl/client-sdk/internal/tools';
 import { useState } from 'preact/hooks';
-import { count, escapeControls, plural } from '../format.js';
-import { usePolled } from '../app-shell/poll-while-visible.js';
-import { client, LOCAL } from '../app-shell/connection.js';
-import { nameOf } from '../znode-paths.js';
-import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { deleteCommand } from './equivalent-commands.js';
-import { deleteZnode, type Znode } from './conditional-writes.js';
+import { count, escapeControls, plural } from '../format.ts';
+import { usePolled } from '../app-shell/poll-while-visible.ts';
+import { client, LOCAL } from '../app-shell/connection.ts';
+import { nameOf } from '../znode-paths.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { deleteCommand } from './equivalent-commands.ts';
+import { deleteZnode, type Znode } from './conditional-writes.ts';
 
 const POLL_MS = 3_000;
 

@@ -1,7 +1,7 @@
 /** Reads what the versions of a znode do not show about its deletion. */
 import { listChanges, type PastChange } from '@zkl/client-sdk/internal/tools';
 import { useRef } from 'preact/hooks';
-import { usePolled, type Poll, type Polled } from '../app-shell/poll-while-visible.js';
+import { usePolled, type Poll, type Polled } from '../app-shell/poll-while-visible.ts';
 
 const RETRY_MS = 2_000;
 /** A page has up to 1,000 changes, with about 512 KiB of their values. */

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DraftStore } from './draft-store.js';
+import { DraftStore } from './draft-store.ts';
 
 function storageOf(charactersMax = Infinity) {
   const items = new Map<string, string>();

@@ -1,9 +1,9 @@
 /** The unsaved values of the current caller in this browser tab. */
 import { computed, signal } from '@preact/signals';
-import { escapeControls } from '../format.js';
-import { caller } from '../app-shell/connection.js';
-import { draftKeyPrefix, tabStorage } from '../app-shell/browser-storage.js';
-import { DraftStore, type Draft } from './draft-store.js';
+import { escapeControls } from '../format.ts';
+import { caller } from '../app-shell/connection.ts';
+import { draftKeyPrefix, tabStorage } from '../app-shell/browser-storage.ts';
+import { DraftStore, type Draft } from './draft-store.ts';
 
 const store = computed(() =>
   caller.value === undefined ? new DraftStore(undefined, '') : new DraftStore(tabStorage, draftKeyPrefix(caller.value)),

@@ -1,3 +1,3 @@
 /** The editor and the review are one script, so a draft can be reviewed without the server. */
-export { DiffView, HexView, TextEditor } from './editor.js';
-export { ReviewDialog } from './review-dialog.js';
+export { DiffView, HexView, TextEditor } from './editor.tsx';
+export { ReviewDialog } from './review-dialog.tsx';

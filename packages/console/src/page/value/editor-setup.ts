@@ -6,8 +6,8 @@ import { searchKeymap } from '@codemirror/search';
 import { EditorState, type Extension } from '@codemirror/state';
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
-import { escapeCharacter, INVISIBLE } from './hex-and-diff-text.js';
-import type { Format } from './value-text.js';
+import { escapeCharacter, INVISIBLE } from './hex-and-diff-text.ts';
+import type { Format } from './value-text.ts';
 
 const colors = HighlightStyle.define([
   { tag: [tags.propertyName, tags.definition(tags.propertyName)], color: 'var(--epoch-1)' },

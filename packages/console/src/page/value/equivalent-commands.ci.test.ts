@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { shellQuote } from '../../texts/shell-quote.js';
-import { createCommand, deleteCommand, quotaCommand, setCommand } from './equivalent-commands.js';
-import { parseQuota, parseTtl } from './form-numbers.js';
-import { encodeText } from './value-text.js';
+import { shellQuote } from '../../texts/shell-quote.ts';
+import { createCommand, deleteCommand, quotaCommand, setCommand } from './equivalent-commands.ts';
+import { parseQuota, parseTtl } from './form-numbers.ts';
+import { encodeText } from './value-text.ts';
 
 describe('shellQuote', () => {
   it('passes any word through a shell, and shows only visible characters', { tags: 'posix' }, async () => {

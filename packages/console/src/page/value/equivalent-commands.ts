@@ -1,9 +1,9 @@
 /** The `zkl` commands that are equivalent to the page's writes, quoted for a POSIX shell. */
 import type { Quota } from '@zkl/client-sdk/web';
-import { INVISIBLE, shellQuote } from '../../texts/shell-quote.js';
-import { hex } from '../format.js';
-import { decodeText } from './value-text.js';
-import type { CreateSettings } from './conditional-writes.js';
+import { INVISIBLE, shellQuote } from '../../texts/shell-quote.ts';
+import { hex } from '../format.ts';
+import { decodeText } from './value-text.ts';
+import type { CreateSettings } from './conditional-writes.ts';
 
 /** A longer value is passed in a file. */
 const INLINE_BYTES_MAX = 80;

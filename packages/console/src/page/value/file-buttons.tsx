@@ -1,8 +1,8 @@
 import { Download, Upload } from 'lucide';
 import { useRef } from 'preact/hooks';
-import { messageOf } from '../format.js';
-import { nameOf } from '../znode-paths.js';
-import { Icon } from '../ui/icon.js';
+import { messageOf } from '../format.ts';
+import { nameOf } from '../znode-paths.ts';
+import { Icon } from '../ui/icon.tsx';
 
 export function DownloadButton({ path, data }: { readonly path: string; readonly data: Uint8Array }) {
   const download = (): void => {

@@ -1,6 +1,6 @@
 /** Read-only renderings of values: a hex dump, and the two sides of a diff. */
-import { escapeControls } from '../format.js';
-import { decodeText, toDocument, usesCrlf } from './value-text.js';
+import { escapeControls } from '../format.ts';
+import { decodeText, toDocument, usesCrlf } from './value-text.ts';
 
 /** A dump is almost five times as large as the bytes, so only this many are shown. */
 export const HEX_BYTES_MAX = 1_048_576;

@@ -1,10 +1,10 @@
 import type { ZnodeVersion } from '@zkl/client-sdk/web';
 import { useState } from 'preact/hooks';
-import { bytes, clock, escapeControls, messageOf, zxidText } from '../format.js';
-import { Zxid } from '../ui/zxid.js';
-import { useDeletionTime } from './deletions.js';
-import { useHistory } from './use-znode.js';
-import type { Znode } from './conditional-writes.js';
+import { bytes, clock, escapeControls, messageOf, zxidText } from '../format.ts';
+import { Zxid } from '../ui/zxid.tsx';
+import { useDeletionTime } from './deletions.ts';
+import { useHistory } from './use-znode.ts';
+import type { Znode } from './conditional-writes.ts';
 
 const PAGE_VERSIONS = 12;
 /** Every version comes with its data, so fewer versions of a large value are read. */

@@ -1,4 +1,4 @@
-import { usesCrlf } from './value-text.js';
+import { usesCrlf } from './value-text.ts';
 
 /** A string, an empty object or array, a punctuation mark, or a number or keyword. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:"]+/g;

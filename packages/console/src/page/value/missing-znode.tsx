@@ -1,12 +1,12 @@
 import type { Client } from '@zkl/client-sdk/web';
-import { escapeControls, messageOf, plural } from '../format.js';
-import { usePolled, type Polled } from '../app-shell/poll-while-visible.js';
-import { LOCAL, may } from '../app-shell/connection.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { parentOf } from '../znode-paths.js';
-import { Empty } from '../ui/empty-state.js';
-import { useDeletedDescendants, type Descendants } from './deletions.js';
-import { undoCommand } from './equivalent-commands.js';
+import { escapeControls, messageOf, plural } from '../format.ts';
+import { usePolled, type Polled } from '../app-shell/poll-while-visible.ts';
+import { LOCAL, may } from '../app-shell/connection.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { parentOf } from '../znode-paths.ts';
+import { Empty } from '../ui/empty-state.tsx';
+import { useDeletedDescendants, type Descendants } from './deletions.ts';
+import { undoCommand } from './equivalent-commands.ts';
 
 const POLL_MS = 1_000;
 const LISTED_MAX = 200;

@@ -1,6 +1,6 @@
 import { EditorState } from '@codemirror/state';
 import { describe, expect, it } from 'vitest';
-import { insertLineEnd, keepCrlfTogether } from './preserve-line-endings.js';
+import { insertLineEnd, keepCrlfTogether } from './preserve-line-endings.ts';
 
 /** `|` marks the cursor. */
 function stateOf(marked: string): EditorState {

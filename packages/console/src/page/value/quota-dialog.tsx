@@ -1,10 +1,10 @@
 import type { Quota } from '@zkl/client-sdk/web';
 import { useState } from 'preact/hooks';
-import { escapeControls } from '../format.js';
-import { client } from '../app-shell/connection.js';
-import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { quotaCommand } from './equivalent-commands.js';
-import { parseQuota } from './form-numbers.js';
+import { escapeControls } from '../format.ts';
+import { client } from '../app-shell/connection.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { quotaCommand } from './equivalent-commands.ts';
+import { parseQuota } from './form-numbers.ts';
 
 const LIMITS = [
   ['countSoft', 'Znodes, soft limit'],

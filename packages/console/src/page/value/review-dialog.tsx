@@ -1,18 +1,18 @@
 import type { Stat } from '@zkl/client-sdk/web';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { findSyntaxProblem } from '../../syntax.js';
-import { escapeControls, messageOf, plural } from '../format.js';
-import type { Polled } from '../app-shell/poll-while-visible.js';
-import { client } from '../app-shell/connection.js';
-import { ConfirmDialog } from '../ui/confirm-dialog.js';
-import { createCommand, setCommand } from './equivalent-commands.js';
-import { CreateFields, type CreateForm } from './create-fields.js';
-import { draftOf, markSent } from './drafts.js';
-import { DiffView } from './editor.js';
-import { parseTtl } from './form-numbers.js';
-import { useMissingParents } from './missing-znode.js';
-import { decodeText, equalData, type Format } from './value-text.js';
-import { createZnode, isSameWrite, replaceValue, type CreateSettings, type Znode } from './conditional-writes.js';
+import { findSyntaxProblem } from '../../syntax.ts';
+import { escapeControls, messageOf, plural } from '../format.ts';
+import type { Polled } from '../app-shell/poll-while-visible.ts';
+import { client } from '../app-shell/connection.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { createCommand, setCommand } from './equivalent-commands.ts';
+import { CreateFields, type CreateForm } from './create-fields.tsx';
+import { draftOf, markSent } from './drafts.ts';
+import { DiffView } from './editor.tsx';
+import { parseTtl } from './form-numbers.ts';
+import { useMissingParents } from './missing-znode.tsx';
+import { decodeText, equalData, type Format } from './value-text.ts';
+import { createZnode, isSameWrite, replaceValue, type CreateSettings, type Znode } from './conditional-writes.ts';
 
 /** A value that the user wants to write. */
 export type Proposal = { readonly data: Uint8Array | null } & (

@@ -1,8 +1,8 @@
 import { useMemo, useState } from 'preact/hooks';
-import type { Draft } from './draft-store.js';
-import { draftOf, setDraft } from './drafts.js';
-import { decodeText, detectFormat, detectNewFormat, type Format } from './value-text.js';
-import type { Znode } from './conditional-writes.js';
+import type { Draft } from './draft-store.ts';
+import { draftOf, setDraft } from './drafts.ts';
+import { decodeText, detectFormat, detectNewFormat, type Format } from './value-text.ts';
+import type { Znode } from './conditional-writes.ts';
 
 export interface Editing {
   readonly draft: ReturnType<typeof draftOf>;

@@ -1,8 +1,8 @@
 import { isZklError, type Client, type ZnodeHistory } from '@zkl/client-sdk/web';
 import { useRef } from 'preact/hooks';
-import { usePolled, type Polled } from '../app-shell/poll-while-visible.js';
-import { identity, LOCAL } from '../app-shell/connection.js';
-import { isSameWrite, type Znode } from './conditional-writes.js';
+import { usePolled, type Polled } from '../app-shell/poll-while-visible.ts';
+import { identity, LOCAL } from '../app-shell/connection.ts';
+import { isSameWrite, type Znode } from './conditional-writes.ts';
 
 const POLL_MS = 500;
 /** The history is also read this often without a change, because old versions drop out of it. */

@@ -1,18 +1,18 @@
 import { Download, Pencil, Plus, Upload } from 'lucide';
 import { useMemo, useState } from 'preact/hooks';
-import { count, escapeControls } from '../format.js';
-import { may } from '../app-shell/connection.js';
-import { Icon } from '../ui/icon.js';
-import { ChildrenTable } from './children-table.js';
-import { draftOf } from './drafts.js';
-import { DownloadButton, UploadButton } from './file-buttons.js';
-import { indentJson } from './indent-json.js';
-import { HexView, TextEditor } from './lazy-views.js';
-import { MissingZnode } from './missing-znode.js';
-import type { Proposal } from './review-dialog.js';
-import { useDraft, type Editing } from './use-draft.js';
-import { decodeText, detectNewFormat, encodeText, jsonProblem, type Format } from './value-text.js';
-import type { Znode } from './conditional-writes.js';
+import { count, escapeControls } from '../format.ts';
+import { may } from '../app-shell/connection.ts';
+import { Icon } from '../ui/icon.tsx';
+import { ChildrenTable } from './children-table.tsx';
+import { draftOf } from './drafts.ts';
+import { DownloadButton, UploadButton } from './file-buttons.tsx';
+import { indentJson } from './indent-json.ts';
+import { HexView, TextEditor } from './lazy-views.ts';
+import { MissingZnode } from './missing-znode.tsx';
+import type { Proposal } from './review-dialog.tsx';
+import { useDraft, type Editing } from './use-draft.ts';
+import { decodeText, detectNewFormat, encodeText, jsonProblem, type Format } from './value-text.ts';
+import type { Znode } from './conditional-writes.ts';
 
 type View = Format | 'Children';
 

@@ -1,5 +1,5 @@
-import { escapeControls, hexOf } from '../format.js';
-import { decodeText, equalData } from './value-text.js';
+import { escapeControls, hexOf } from '../format.ts';
+import { decodeText, equalData } from './value-text.ts';
 
 const PREVIEW_BYTES = 120;
 /** The number of unchanged bytes that precede the first difference in a preview. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { diffSides, HEX_BYTES_MAX, hexDump } from './hex-and-diff-text.js';
-import { indentJson } from './indent-json.js';
+import { diffSides, HEX_BYTES_MAX, hexDump } from './hex-and-diff-text.ts';
+import { indentJson } from './indent-json.ts';
 import {
   decodeText,
   detectFormat,
@@ -12,7 +12,7 @@ import {
   replacement,
   toDocument,
   usesCrlf,
-} from './value-text.js';
+} from './value-text.ts';
 
 const awkwardText = fc.string({
   unit: fc.constantFrom('a', '\r\n', '\n', '\r', '\\r', '\0', '\ufeff', '\u202e', '\t', '😀', '\ufffd'),

@@ -1,12 +1,12 @@
 import type { ZnodeVersion } from '@zkl/client-sdk/web';
 import { GitCompareArrows, Undo2 } from 'lucide';
 import { useMemo } from 'preact/hooks';
-import { may } from '../app-shell/connection.js';
-import { Icon } from '../ui/icon.js';
-import { DownloadButton } from './file-buttons.js';
-import { DiffView, HexView, TextEditor } from './lazy-views.js';
-import { decodeText, detectFormat, equalData } from './value-text.js';
-import type { Znode } from './conditional-writes.js';
+import { may } from '../app-shell/connection.ts';
+import { Icon } from '../ui/icon.tsx';
+import { DownloadButton } from './file-buttons.tsx';
+import { DiffView, HexView, TextEditor } from './lazy-views.ts';
+import { decodeText, detectFormat, equalData } from './value-text.ts';
+import type { Znode } from './conditional-writes.ts';
 
 export interface VersionPanelProps {
   readonly path: string;

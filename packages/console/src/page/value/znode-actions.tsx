@@ -1,12 +1,12 @@
 import type { QuotaResult } from '@zkl/client-sdk/web';
 import { Gauge, Plus, Trash2 } from 'lucide';
 import { useState } from 'preact/hooks';
-import { may } from '../app-shell/connection.js';
-import { Icon } from '../ui/icon.js';
-import { ChildDialog } from './child-dialog.js';
-import { DeleteDialog } from './delete-dialog.js';
-import { QuotaDialog } from './quota-dialog.js';
-import type { Znode } from './conditional-writes.js';
+import { may } from '../app-shell/connection.ts';
+import { Icon } from '../ui/icon.tsx';
+import { ChildDialog } from './child-dialog.tsx';
+import { DeleteDialog } from './delete-dialog.tsx';
+import { QuotaDialog } from './quota-dialog.tsx';
+import type { Znode } from './conditional-writes.ts';
 
 export interface ZnodeActionsProps {
   readonly path: string;

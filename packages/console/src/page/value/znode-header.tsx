@@ -1,12 +1,12 @@
 import type { ZnodeDescription } from '@zkl/client-sdk/inspect';
 import type { QuotaResult } from '@zkl/client-sdk/web';
 import { Fragment } from 'preact';
-import { ago, bytes, count, duration, escapeControls, hex } from '../format.js';
-import { may, mayInCluster } from '../app-shell/connection.js';
-import { linkTo } from '../app-shell/view-links.js';
-import { Fact } from '../ui/fact.js';
-import { Zxid } from '../ui/zxid.js';
-import type { Znode } from './conditional-writes.js';
+import { ago, bytes, count, duration, escapeControls, hex } from '../format.ts';
+import { may, mayInCluster } from '../app-shell/connection.ts';
+import { linkTo } from '../app-shell/view-links.ts';
+import { Fact } from '../ui/fact.tsx';
+import { Zxid } from '../ui/zxid.tsx';
+import type { Znode } from './conditional-writes.ts';
 
 /** The path as a heading, with a link to each ancestor that the caller may read. */
 export function PathHeading({ path }: { readonly path: string }) {

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import type { RenderMetrics } from '../http/metrics-route.js';
-import { targetOf } from '../http/request-target.js';
-import { DescriptorReserve } from '../port/descriptor-reserve.js';
-import { oneAtATime } from '../port/pipelining.js';
-import type { Logger } from '../../base/logging/logger.js';
-import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
-import { PortError, portErrorOf } from '../../base/errors/port-error.js';
+import type { RenderMetrics } from '../http/metrics-route.ts';
+import { targetOf } from '../http/request-target.ts';
+import { DescriptorReserve } from '../port/descriptor-reserve.ts';
+import { oneAtATime } from '../port/pipelining.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.ts';
+import { PortError, portErrorOf } from '../../base/errors/port-error.ts';
 
 /** The server state that the admin port reads for each request. */
 export interface AdminSource {

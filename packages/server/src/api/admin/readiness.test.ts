@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ClusterView } from '../../replica/cluster-view.js';
-import { whyNotCounting } from './readiness.js';
+import { ClusterView } from '../../replica/cluster-view.ts';
+import { whyNotCounting } from './readiness.ts';
 
 it('names what keeps a server from being ready, from its start to its stop', () => {
   const view = new ClusterView();

@@ -1,6 +1,6 @@
 import type { NodeStatus } from '@zkl/consensus';
-import type { ClusterView } from '../../replica/cluster-view.js';
-import type { Replica } from '../../replica/replica.js';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import type { Replica } from '../../replica/replica.ts';
 
 export const STOPPING = 'This server is stopping.';
 

@@ -1,8 +1,8 @@
 import { toBinary } from '@bufbuild/protobuf';
 import { ErrorDetailSchema } from '@zkl/protocol';
 import type { CallRefusal } from '@zkl/wire';
-import { rejected } from '../../base/errors/request-failure.js';
-import type { refusalOf } from '../rpc/rpc-call-dispatch.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import type { refusalOf } from '../rpc/rpc-call-dispatch.ts';
 
 const NONE = new Uint8Array(0);
 

@@ -27,23 +27,23 @@ import {
   CHARGES,
   type ChargedSocket,
   type ConnectionCharges,
-} from '../../coordination/client-limits/connection-usage.js';
-import type { AccessControl } from '../../security/auth/access-control.js';
-import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Permit } from '../../security/auth/permit.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { STREAM_BYTES } from '../rpc/call-memory-accounting.js';
-import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
-import { UNGRANTED_BYTES_MAX, tooLarge } from '../rpc/request-decoding-limits.js';
-import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-call-dispatch.js';
-import { frameOf } from '../grpc/grpc-body.js';
-import type { ResolvedPortLimits } from '../../options/port-limits.js';
-import { ControlWindow, ResetBucket } from '../port/http2-flood-limits.js';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { DRAINING, refusalIn, UNIMPLEMENTED } from './call-errors.js';
-import { onClientDisconnect } from './client-disconnect.js';
-import { BUFFERED_BYTES_MAX, HIGH_WATER_BYTES, DirectStream, type StreamCarrier } from './direct-stream.js';
-import { UnaryCall, type RunningCall } from './unary-call.js';
+} from '../../coordination/client-limits/connection-usage.ts';
+import type { AccessControl } from '../../security/auth/access-control.ts';
+import { NEEDS } from '../../security/auth/required-rights.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { STREAM_BYTES } from '../rpc/call-memory-accounting.ts';
+import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.ts';
+import { UNGRANTED_BYTES_MAX, tooLarge } from '../rpc/request-decoding-limits.ts';
+import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-call-dispatch.ts';
+import { frameOf } from '../grpc/grpc-body.ts';
+import type { ResolvedPortLimits } from '../../options/port-limits.ts';
+import { ControlWindow, ResetBucket } from '../port/http2-flood-limits.ts';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { DRAINING, refusalIn, UNIMPLEMENTED } from './call-errors.ts';
+import { onClientDisconnect } from './client-disconnect.ts';
+import { BUFFERED_BYTES_MAX, HIGH_WATER_BYTES, DirectStream, type StreamCarrier } from './direct-stream.ts';
+import { UnaryCall, type RunningCall } from './unary-call.ts';
 
 const AUTHENTICATE = `/${AuthService.typeName}/Authenticate`;
 const ACQUIRE = `/${LockService.typeName}/Acquire`;

@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import { CALL_GREETING, encodeCallEnd, encodeGoing } from '@zkl/wire';
-import { toConnectError } from '../rpc/connect-error.js';
-import { refusalOf } from '../rpc/rpc-call-dispatch.js';
-import type { Rejection } from '../port/encode-connection-rejection.js';
-import { UPLOAD_PING_MS } from '../port/pings-during-upload.js';
-import type { ResolvedPortLimits } from '../../options/port-limits.js';
-import { rejected } from '../../base/errors/request-failure.js';
-import { refusalIn } from './call-errors.js';
-import { DirectConnection, type DirectOptions } from './direct-connection.js';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { refusalOf } from '../rpc/rpc-call-dispatch.ts';
+import type { Rejection } from '../port/encode-connection-rejection.ts';
+import { UPLOAD_PING_MS } from '../port/pings-during-upload.ts';
+import type { ResolvedPortLimits } from '../../options/port-limits.ts';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { refusalIn } from './call-errors.ts';
+import { DirectConnection, type DirectOptions } from './direct-connection.ts';
 
 /**
  * How many calls get an error response in advance when a connection is refused. A client may have

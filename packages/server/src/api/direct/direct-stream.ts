@@ -1,7 +1,7 @@
 import type { ConnectError } from '@connectrpc/connect';
-import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
-import { batchFrameHead } from '../rpc/watch-event-frames.js';
-import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
+import type { EncodedBatch } from '../../coordination/watch/shared-events.ts';
+import { batchFrameHead } from '../rpc/watch-event-frames.ts';
+import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.ts';
 
 /** Unsent bytes in the socket at which the connection's streams stop being writable. */
 export const BUFFERED_BYTES_MAX = 256 * 1024;

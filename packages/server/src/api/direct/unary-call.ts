@@ -1,5 +1,5 @@
 import { Code, ConnectError } from '@connectrpc/connect';
-import { refusalOf, type CallAnswer } from '../rpc/rpc-call-dispatch.js';
+import { refusalOf, type CallAnswer } from '../rpc/rpc-call-dispatch.ts';
 
 /** A running call on a direct connection, unary or streaming, as the connection sees it. */
 export interface RunningCall {

@@ -2,8 +2,8 @@ import { create, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import { sample } from '@zkl/dev-tools/sample';
 import { AttachRequestSchema, AttachResponseSchema } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
-import { operationsOf, repliesFrame } from './attach-frames.js';
-import { frameOf } from './grpc-body.js';
+import { operationsOf, repliesFrame } from './attach-frames.ts';
+import { frameOf } from './grpc-body.ts';
 
 const LENGTHS = [1, 2, 127, 128, 129, 16_383, 16_384, 16_385, 2_097_151, 2_097_152];
 

@@ -1,10 +1,10 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { AttachRequestSchema, AttachResponseSchema, ExchangeRequestSchema, ResponseHeaderSchema } from '@zkl/protocol';
 import { afterEach, expect, it, vi } from 'vitest';
-import { rejected } from '../../base/errors/request-failure.js';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
-import { serveAttach, serveExchange } from './attach-rpc.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.ts';
+import { serveAttach, serveExchange } from './attach-rpc.ts';
 
 const CONTEXT = { header: () => create(ResponseHeaderSchema), leaderId: () => 1, valueBytesMax: 1, writeBytesMax: 1 };
 const HELLO = { hello: { layout: 1 } };

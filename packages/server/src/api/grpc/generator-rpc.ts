@@ -1,10 +1,10 @@
 import type { Message } from '@bufbuild/protobuf';
 import type { ConnectError } from '@connectrpc/connect';
-import type { RpcCall } from '../rpc/call-context-values.js';
-import { decodeRequest } from '../rpc/request-decoding-limits.js';
-import type { RpcStream } from '../rpc/rpc-stream.js';
-import { frameOf } from './grpc-body.js';
-import { notOneRequest } from './trailers.js';
+import type { RpcCall } from '../rpc/call-context-values.ts';
+import { decodeRequest } from '../rpc/request-decoding-limits.ts';
+import type { RpcStream } from '../rpc/rpc-stream.ts';
+import { frameOf } from './grpc-body.ts';
+import { notOneRequest } from './trailers.ts';
 
 /**
  * Serves a streaming method that is written as an async generator, as Connect's router expects:

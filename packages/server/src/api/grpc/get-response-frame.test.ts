@@ -2,8 +2,8 @@ import { create, ScalarType, toBinary, type DescMessage } from '@bufbuild/protob
 import { GetResponseSchema } from '@zkl/protocol';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { getResponseFrame } from './get-response-frame.js';
-import { frameOf } from './grpc-body.js';
+import { getResponseFrame } from './get-response-frame.ts';
+import { frameOf } from './grpc-body.ts';
 
 const SCALARS: Partial<Record<ScalarType, fc.Arbitrary<unknown>>> = {
   [ScalarType.UINT64]: fc.bigInt(0n, 2n ** 64n - 1n),

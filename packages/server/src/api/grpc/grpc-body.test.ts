@@ -2,9 +2,9 @@ import type { ServerHttp2Stream } from 'node:http2';
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { PartialRequests } from '../rpc/partial-requests.js';
-import { frameOf, MessageReader } from './grpc-body.js';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { PartialRequests } from '../rpc/partial-requests.ts';
+import { frameOf, MessageReader } from './grpc-body.ts';
 
 const compressed = (bytes: number): Buffer => frameOf(Buffer.alloc(bytes)).fill(1, 0, 1);
 

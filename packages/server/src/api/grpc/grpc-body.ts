@@ -2,11 +2,11 @@ import type { ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { compressedFlag } from '@connectrpc/connect/protocol';
 import { FRAME_HEAD_BYTES, FRAME_MESSAGE, FrameCutter } from '@zkl/wire';
-import { uploadsOf } from '../port/pings-during-upload.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { tooLarge } from '../rpc/request-decoding-limits.js';
-import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
-import { rejected } from '../../base/errors/request-failure.js';
+import { uploadsOf } from '../port/pings-during-upload.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { tooLarge } from '../rpc/request-decoding-limits.ts';
+import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.ts';
+import { rejected } from '../../base/errors/request-failure.ts';
 
 /** How the request messages of one call are read. */
 export interface MessageRules {

@@ -1,12 +1,12 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import type { ConnectError } from '@connectrpc/connect';
-import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
-import type { RpcCall } from '../rpc/call-context-values.js';
-import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
-import { batchFrameHead } from '../rpc/watch-event-frames.js';
-import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
-import { MessageReader, type MessageRules } from './grpc-body.js';
-import { REPLY_HEADERS, timedOut, trailersOf } from './trailers.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.ts';
+import type { RpcCall } from '../rpc/call-context-values.ts';
+import type { EncodedBatch } from '../../coordination/watch/shared-events.ts';
+import { batchFrameHead } from '../rpc/watch-event-frames.ts';
+import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.ts';
+import { MessageReader, type MessageRules } from './grpc-body.ts';
+import { REPLY_HEADERS, timedOut, trailersOf } from './trailers.ts';
 
 /** A streaming gRPC call over HTTP/2. */
 export class GrpcStream implements RpcStream {

@@ -2,7 +2,7 @@ import type { OutgoingHttpHeaders } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { setTrailerStatus } from '@connectrpc/connect/protocol-grpc';
 import { ErrorDetailSchema } from '@zkl/protocol';
-import { addGrpcDetail } from '../rpc/add-error-details.js';
+import { addGrpcDetail } from '../rpc/add-error-details.ts';
 
 export const REPLY_HEADERS: OutgoingHttpHeaders = { ':status': 200, 'content-type': 'application/grpc+proto' };
 

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { DeliveryQueue, type DeliveryLimits } from '../../coordination/watch/delivery-queue.js';
-import type { EventRun } from '../../coordination/watch/shared-events.js';
-import type { Watcher } from '../../coordination/watch/watcher.js';
-import { batchFrame } from '../rpc/watch-event-frames.js';
-import type { RpcStream } from '../rpc/rpc-stream.js';
-import { WatchCallOutput } from './watch-call-output.js';
+import { DeliveryQueue, type DeliveryLimits } from '../../coordination/watch/delivery-queue.ts';
+import type { EventRun } from '../../coordination/watch/shared-events.ts';
+import type { Watcher } from '../../coordination/watch/watcher.ts';
+import { batchFrame } from '../rpc/watch-event-frames.ts';
+import type { RpcStream } from '../rpc/rpc-stream.ts';
+import { WatchCallOutput } from './watch-call-output.ts';
 
 let immediates: (() => void)[];
 

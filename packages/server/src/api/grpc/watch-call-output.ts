@@ -2,16 +2,16 @@ import { toBinary } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import { WatchBatchSchema, type WatchBatch } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/wire';
-import { unpooled } from '../../base/unpooled.js';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { EventBuffer } from '../../coordination/stream/watch-event-buffer.js';
-import type { DeliveryQueue } from '../../coordination/watch/delivery-queue.js';
-import type { EncodedBatch, EventBatch, EventRun } from '../../coordination/watch/shared-events.js';
-import { progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.js';
-import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch/watcher.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { eventsFrame, isLarge, sendBatch, sendFrames } from '../rpc/watch-event-frames.js';
-import type { RpcStream } from '../rpc/rpc-stream.js';
+import { unpooled } from '../../base/unpooled.ts';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { EventBuffer } from '../../coordination/stream/watch-event-buffer.ts';
+import type { DeliveryQueue } from '../../coordination/watch/delivery-queue.ts';
+import type { EncodedBatch, EventBatch, EventRun } from '../../coordination/watch/shared-events.ts';
+import { progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.ts';
+import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch/watcher.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { eventsFrame, isLarge, sendBatch, sendFrames } from '../rpc/watch-event-frames.ts';
+import type { RpcStream } from '../rpc/rpc-stream.ts';
 
 /** A message for each of these batches, or a large batch. All calls that send a run share them. */
 const PARTS = new WeakMap<readonly EncodedBatch[], readonly (Uint8Array | EncodedBatch)[]>();

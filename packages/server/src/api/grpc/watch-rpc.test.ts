@@ -2,13 +2,13 @@ import { create as createMessage, fromBinary, toBinary } from '@bufbuild/protobu
 import { WatchRequestSchema, WatchResponseSchema } from '@zkl/protocol';
 import { FRAME_HEAD_BYTES } from '@zkl/wire';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { DeliveryQueue, type DeliveryLimits } from '../../coordination/watch/delivery-queue.js';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import { TestTree, turns } from '../../testing/test-tree.js';
-import { SHARED_BYTES_MIN } from '../rpc/watch-event-frames.js';
-import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
-import { WatchCallOutput } from './watch-call-output.js';
-import { serveWatch } from './watch-rpc.js';
+import { DeliveryQueue, type DeliveryLimits } from '../../coordination/watch/delivery-queue.ts';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import { TestTree, turns } from '../../testing/test-tree.ts';
+import { SHARED_BYTES_MIN } from '../rpc/watch-event-frames.ts';
+import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.ts';
+import { WatchCallOutput } from './watch-call-output.ts';
+import { serveWatch } from './watch-rpc.ts';
 
 function* messagesOf(frames: Uint8Array): Generator<string> {
   for (let rest = Buffer.from(frames); rest.length > 0;) {

@@ -1,16 +1,16 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WatchRequestSchema, WatchResponseSchema } from '@zkl/protocol';
-import type { Permit } from '../../security/auth/permit.js';
-import { rejected } from '../../base/errors/request-failure.js';
-import type { UnaryRequests } from '../services/unary-requests.js';
-import { watchStartOf } from '../services/watch-request.js';
-import { openWatch } from '../../coordination/watch/open-watch.js';
-import type { SessionStreamDependencies } from '../../coordination/stream/stream-dependencies.js';
-import type { Watcher } from '../../coordination/watch/watcher.js';
-import { frameOf } from './grpc-body.js';
-import { tryDecodeRequest } from '../rpc/request-decoding-limits.js';
-import type { RpcStream } from '../rpc/rpc-stream.js';
-import { WatchCallOutput } from './watch-call-output.js';
+import type { Permit } from '../../security/auth/permit.ts';
+import { rejected } from '../../base/errors/request-failure.ts';
+import type { UnaryRequests } from '../services/unary-requests.ts';
+import { watchStartOf } from '../services/watch-request.ts';
+import { openWatch } from '../../coordination/watch/open-watch.ts';
+import type { SessionStreamDependencies } from '../../coordination/stream/stream-dependencies.ts';
+import type { Watcher } from '../../coordination/watch/watcher.ts';
+import { frameOf } from './grpc-body.ts';
+import { tryDecodeRequest } from '../rpc/request-decoding-limits.ts';
+import type { RpcStream } from '../rpc/rpc-stream.ts';
+import { WatchCallOutput } from './watch-call-output.ts';
 
 /** How long the server waits for the request message of a new Watch call. */
 const REQUEST_WAIT_MS = 10_000;

@@ -2,9 +2,9 @@ import type { DescMessage } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { compressedFlag, createAsyncIterable, type UniversalServerRequest } from '@connectrpc/connect/protocol';
 import { ByteWriter, FrameCutter } from '@zkl/wire';
-import { frameOf } from '../grpc/grpc-body.js';
-import { checkBinary, checkJson, tooLarge } from '../rpc/request-decoding-limits.js';
-import { COMPRESSIONS, type Decompressor } from '../rpc/decompress.js';
+import { frameOf } from '../grpc/grpc-body.ts';
+import { checkBinary, checkJson, tooLarge } from '../rpc/request-decoding-limits.ts';
+import { COMPRESSIONS, type Decompressor } from '../rpc/decompress.ts';
 
 /** What the messages of one request are checked against. */
 export interface BodyRules {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { consoleRoute } from './console-route.js';
-import type { HttpRequest, HttpResponse } from './http-types.js';
+import { consoleRoute } from './console-route.ts';
+import type { HttpRequest, HttpResponse } from './http-types.ts';
 
 function get(option: 'auto' | 'on' | 'off', isOpen: boolean): Promise<string> {
   return new Promise((resolve) => {

@@ -1,5 +1,5 @@
 import type * as WebConsole from '@zkl/console';
-import type { HttpRequest, HttpResponse } from './http-types.js';
+import type { HttpRequest, HttpResponse } from './http-types.ts';
 
 const DISABLED = {
   off: 'The web console is disabled. Start the server with --console on, or run zkl console.\n',

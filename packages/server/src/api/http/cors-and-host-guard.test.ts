@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { Membership } from '../../replica/membership.js';
-import { logList, memberListOf } from '../../testing/test-member-lists.js';
-import { BrowserGuard } from './cors-and-host-guard.js';
-import type { HttpRequest, HttpResponse } from './http-types.js';
-import type { RequestTarget } from './request-target.js';
+import { Membership } from '../../replica/membership.ts';
+import { logList, memberListOf } from '../../testing/test-member-lists.ts';
+import { BrowserGuard } from './cors-and-host-guard.ts';
+import type { HttpRequest, HttpResponse } from './http-types.ts';
+import type { RequestTarget } from './request-target.ts';
 
 it('trusts the host names of the current members', () => {
   const membersAt = (host: string) => new Map([[1, { host, port: 7_001 }]]);

@@ -1,11 +1,11 @@
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { cors } from '@connectrpc/connect';
-import { isLoopback } from '../../options/parse-member-addresses.js';
-import { securityOf } from '../../security/tls/socket-security.js';
-import type { HttpRequest, HttpResponse } from './http-types.js';
-import type { RequestTarget } from './request-target.js';
-import type { Membership } from '../../replica/membership.js';
+import { isLoopback } from '../../options/parse-member-addresses.ts';
+import { securityOf } from '../../security/tls/socket-security.ts';
+import type { HttpRequest, HttpResponse } from './http-types.ts';
+import type { RequestTarget } from './request-target.ts';
+import type { Membership } from '../../replica/membership.ts';
 
 const ALLOWED_METHODS = cors.allowedMethods.join(', ');
 const ALLOWED_HEADERS = cors.allowedHeaders.join(', ');

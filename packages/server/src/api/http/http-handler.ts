@@ -1,13 +1,13 @@
 import { Code } from '@connectrpc/connect';
-import type { Permit } from '../../security/auth/permit.js';
-import type { Failure } from '../../base/errors/request-failure.js';
-import type { BrowserGuard } from './cors-and-host-guard.js';
-import { isConsolePath, type ServeConsole } from './console-route.js';
-import type { HttpRequest, HttpResponse } from './http-types.js';
-import { discardRest } from './request-body.js';
-import { targetOf } from './request-target.js';
-import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
-import { NO_METHOD } from '../rpc/connect-error.js';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { Failure } from '../../base/errors/request-failure.ts';
+import type { BrowserGuard } from './cors-and-host-guard.ts';
+import { isConsolePath, type ServeConsole } from './console-route.ts';
+import type { HttpRequest, HttpResponse } from './http-types.ts';
+import { discardRest } from './request-body.ts';
+import { targetOf } from './request-target.ts';
+import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.ts';
+import { NO_METHOD } from '../rpc/connect-error.ts';
 
 /** A plain HTTP endpoint on the client port, such as `/metrics`. */
 export interface HttpRoute {

@@ -1,5 +1,5 @@
-import type { HttpRoute } from './http-handler.js';
-import type { HttpRequest, HttpResponse } from './http-types.js';
+import type { HttpRoute } from './http-handler.ts';
+import type { HttpRequest, HttpResponse } from './http-types.ts';
 
 /** Collects the server's metrics in Prometheus text format. */
 export type RenderMetrics = () => Promise<{ readonly contentType: string; readonly text: string }>;

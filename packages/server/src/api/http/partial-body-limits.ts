@@ -1,7 +1,7 @@
 import { FRAME_HEAD_BYTES } from '@zkl/wire';
-import { toConnectError } from '../rpc/connect-error.js';
-import { rejected } from '../../base/errors/request-failure.js';
-import type { PartialRequest, PartialRequestRefusal, PartialRequests, Uploads } from '../rpc/partial-requests.js';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { rejected } from '../../base/errors/request-failure.ts';
+import type { PartialRequest, PartialRequestRefusal, PartialRequests, Uploads } from '../rpc/partial-requests.ts';
 
 /**
  * Wraps a request body for Connect, and charges the incomplete request (or, in a stream, the

@@ -1,4 +1,4 @@
-import type { HttpRequest, HttpResponse } from './http-types.js';
+import type { HttpRequest, HttpResponse } from './http-types.ts';
 
 /**
  * How much of a rejected request's body is still read and discarded, so that the client can finish

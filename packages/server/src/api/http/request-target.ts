@@ -1,4 +1,4 @@
-import type { HttpRequest } from './http-types.js';
+import type { HttpRequest } from './http-types.ts';
 
 /** The path and host that an HTTP request addresses. */
 export interface RequestTarget {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { ClearText } from '../../security/tls/tls-status.js';
+import type { ClearText } from '../../security/tls/tls-status.ts';
 
 const ADDRESSES_REPORTED_MAX = 16;
 

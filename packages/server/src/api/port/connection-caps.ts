@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import { reserveOf } from '@zkl/wire';
-import { ConnectionCharges, CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.js';
-import type { Owners } from '../../coordination/client-limits/per-owner-accounting.js';
-import type { ResolvedPortLimits } from '../../options/port-limits.js';
-import type { DescriptorReserve } from './descriptor-reserve.js';
-import type { Capacity } from './tls-memory-limit.js';
+import { ConnectionCharges, CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.ts';
+import type { Owners } from '../../coordination/client-limits/per-owner-accounting.ts';
+import type { ResolvedPortLimits } from '../../options/port-limits.ts';
+import type { DescriptorReserve } from './descriptor-reserve.ts';
+import type { Capacity } from './tls-memory-limit.ts';
 
 /** An owner with fewer connections may use the reserve of descriptors. The SDK opens two. */
 const SMALL_OWNER_CONNECTIONS = 4;

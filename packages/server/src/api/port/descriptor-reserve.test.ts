@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { DescriptorReserve } from './descriptor-reserve.js';
+import { DescriptorReserve } from './descriptor-reserve.ts';
 
 function socketOf(fd: number): Socket {
   const destroy = () => Object.assign(socket, { destroyed: true });

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { readOrEmpty } from '../../options/cgroup-memory.js';
+import { readOrEmpty } from '../../options/cgroup-memory.ts';
 
 /** How many of the highest descriptor numbers each kind of connection must leave to others. */
 const LEFT_BY = { anyClient: 40, smallOwner: 32, anyConnection: 12 } as const;

@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import { constants } from 'node:http2';
-import { encodeRefusal } from '../../peer/messages/handshake-codec.js';
+import { encodeRefusal } from '../../peer/messages/handshake-codec.ts';
 
 /**
  * Why the port rejects a connection, in a form that every protocol can report to the remote side.

@@ -1,6 +1,6 @@
 import { constants } from 'node:http2';
 import { afterEach, describe, expect, it } from 'vitest';
-import { closeAll, dial, get2, open, session, until } from '../../testing/test-port.js';
+import { closeAll, dial, get2, open, session, until } from '../../testing/test-port.ts';
 
 afterEach(closeAll);
 

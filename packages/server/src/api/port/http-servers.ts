@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import { createServer as createHttp2Server, type Http2Server } from 'node:http2';
-import type { ResolvedPortLimits } from '../../options/port-limits.js';
-import { UPLOAD_PINGS_MAX } from './pings-during-upload.js';
+import type { ResolvedPortLimits } from '../../options/port-limits.ts';
+import { UPLOAD_PINGS_MAX } from './pings-during-upload.ts';
 
 /** Creates the HTTP/1.1 server of a port, configured with the port's limits. */
 export function createHttp1(limits: ResolvedPortLimits): Server {

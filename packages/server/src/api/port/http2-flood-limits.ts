@@ -1,4 +1,4 @@
-import type { ResolvedPortLimits } from '../../options/port-limits.js';
+import type { ResolvedPortLimits } from '../../options/port-limits.ts';
 
 const CONTROL_WINDOW_MS = 10_000;
 

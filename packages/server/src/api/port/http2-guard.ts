@@ -1,9 +1,9 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
-import { ControlFrames, ResetBucket } from './http2-flood-limits.js';
-import { UnreadChunks } from './http2-unread-chunk-limit.js';
-import { UPLOAD_PING_MS, UploadPings } from './pings-during-upload.js';
-import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.js';
-import type { ResolvedPortLimits } from '../../options/port-limits.js';
+import { ControlFrames, ResetBucket } from './http2-flood-limits.ts';
+import { UnreadChunks } from './http2-unread-chunk-limit.ts';
+import { UPLOAD_PING_MS, UploadPings } from './pings-during-upload.ts';
+import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.ts';
+import type { ResolvedPortLimits } from '../../options/port-limits.ts';
 
 /** Sizes of the HTTP/2 frames that acknowledge a PING and a SETTINGS frame. */
 const PING_ACK_BYTES = 17;

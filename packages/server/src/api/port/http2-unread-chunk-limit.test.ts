@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { UnreadChunks } from './http2-unread-chunk-limit.js';
+import { UnreadChunks } from './http2-unread-chunk-limit.ts';
 
 it('reports the longest backlog once all streams together hold too many chunks', () => {
   const reported = new Set<Readable>();

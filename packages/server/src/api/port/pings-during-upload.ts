@@ -1,5 +1,5 @@
 import type { Http2Session, Http2Stream } from 'node:http2';
-import type { Uploads } from '../rpc/partial-requests.js';
+import type { Uploads } from '../rpc/partial-requests.ts';
 
 /**
  * Interval in milliseconds at which the server pings clients whose input it has not finished

@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest';
-import { closeAll, dial, open, until } from '../../testing/test-port.js';
+import { closeAll, dial, open, until } from '../../testing/test-port.ts';
 
 afterEach(closeAll);
 

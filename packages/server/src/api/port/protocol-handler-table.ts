@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { CALL_MAGIC } from '@zkl/wire';
-import { PEER_MAGIC } from '../../peer/frames/peer-magic.js';
-import { ALPN_NEEDED, inHttp1, inHttp2, inPeerFrame, type Rejection } from './encode-connection-rejection.js';
+import { PEER_MAGIC } from '../../peer/frames/peer-magic.ts';
+import { ALPN_NEEDED, inHttp1, inHttp2, inPeerFrame, type Rejection } from './encode-connection-rejection.ts';
 
 type Bytes = string | Uint8Array;
 type Speaker = 'client' | 'server';

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { listenSharedPort } from './shared-port.js';
-import { PortError } from '../../base/errors/port-error.js';
-import { PEER_MAGIC } from '../../peer/frames/peer-magic.js';
-import { closeAll, dial, get1, get2, open, session, until } from '../../testing/test-port.js';
+import { listenSharedPort } from './shared-port.ts';
+import { PortError } from '../../base/errors/port-error.ts';
+import { PEER_MAGIC } from '../../peer/frames/peer-magic.ts';
+import { closeAll, dial, get1, get2, open, session, until } from '../../testing/test-port.ts';
 
 afterEach(closeAll);
 

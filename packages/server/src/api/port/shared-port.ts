@@ -8,24 +8,24 @@ import type {
   ServerHttp2Stream,
 } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
-import type { ServerTls } from '../../security/tls/server-tls.js';
-import type { ClearText } from '../../security/tls/tls-status.js';
-import { ClearTextClients } from './clear-text-clients.js';
-import { ConnectionCaps } from './connection-caps.js';
-import { DescriptorReserve } from './descriptor-reserve.js';
-import { Http2Guard } from './http2-guard.js';
-import { createHttp1, createHttp2 } from './http-servers.js';
-import { oneAtATime } from './pipelining.js';
-import { inHttp1, NO_TLS, PEER_TLS_NEEDED, TLS_NEEDED, type Rejection } from './encode-connection-rejection.js';
-import { silentLogger } from '../../base/logging/logger.js';
-import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.js';
-import { Owners } from '../../coordination/client-limits/per-owner-accounting.js';
-import { portErrorOf } from '../../base/errors/port-error.js';
-import { PORT_LIMITS, type PortLimits, type ResolvedPortLimits } from '../../options/port-limits.js';
-import { sniffProtocol } from './protocol-sniffer.js';
-import { protocolTable, type Protocol, type ProtocolHandler } from './protocol-handler-table.js';
-import { TlsMemory } from './tls-memory-limit.js';
-import { sliceSocket, sliceStream } from './tls-write-slicing.js';
+import type { ServerTls } from '../../security/tls/server-tls.ts';
+import type { ClearText } from '../../security/tls/tls-status.ts';
+import { ClearTextClients } from './clear-text-clients.ts';
+import { ConnectionCaps } from './connection-caps.ts';
+import { DescriptorReserve } from './descriptor-reserve.ts';
+import { Http2Guard } from './http2-guard.ts';
+import { createHttp1, createHttp2 } from './http-servers.ts';
+import { oneAtATime } from './pipelining.ts';
+import { inHttp1, NO_TLS, PEER_TLS_NEEDED, TLS_NEEDED, type Rejection } from './encode-connection-rejection.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.ts';
+import { Owners } from '../../coordination/client-limits/per-owner-accounting.ts';
+import { portErrorOf } from '../../base/errors/port-error.ts';
+import { PORT_LIMITS, type PortLimits, type ResolvedPortLimits } from '../../options/port-limits.ts';
+import { sniffProtocol } from './protocol-sniffer.ts';
+import { protocolTable, type Protocol, type ProtocolHandler } from './protocol-handler-table.ts';
+import { TlsMemory } from './tls-memory-limit.ts';
+import { sliceSocket, sliceStream } from './tls-write-slicing.ts';
 
 /** Why the port closed a connection without serving it. */
 export type ConnectionRefusal =

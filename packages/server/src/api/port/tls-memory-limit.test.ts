@@ -1,12 +1,12 @@
 import { EventEmitter } from 'node:events';
 import { Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { silentLogger } from '../../base/logging/logger.js';
-import { Owners } from '../../coordination/client-limits/per-owner-accounting.js';
-import { PORT_LIMITS } from '../../options/port-limits.js';
-import { ConnectionCaps } from './connection-caps.js';
-import { DescriptorReserve } from './descriptor-reserve.js';
-import { TlsMemory, type Capacity } from './tls-memory-limit.js';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { Owners } from '../../coordination/client-limits/per-owner-accounting.ts';
+import { PORT_LIMITS } from '../../options/port-limits.ts';
+import { ConnectionCaps } from './connection-caps.ts';
+import { DescriptorReserve } from './descriptor-reserve.ts';
+import { TlsMemory, type Capacity } from './tls-memory-limit.ts';
 
 const MIB = 1 << 20;
 const ATTEMPTS = 16_384;

@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import { reserveOf } from '@zkl/wire';
-import { anonymousBytes, cachedMemoryBytes } from '../../options/memory-warnings.js';
+import { anonymousBytes, cachedMemoryBytes } from '../../options/memory-warnings.ts';
 
 /** A TLS connection with a session. `clientMemory` covers only its small part on the heap. */
 const CONNECTION_BYTES = 80 * 1024;

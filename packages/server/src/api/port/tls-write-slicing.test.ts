@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { ServerHttp2Stream } from 'node:http2';
 import { Writable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { SHARE_BYTES_MIN, SLICE_BYTES, sliceSocket, sliceStream } from './tls-write-slicing.js';
+import { SHARE_BYTES_MIN, SLICE_BYTES, sliceSocket, sliceStream } from './tls-write-slicing.ts';
 
 /** Records the writes that reach it, and completes one only when the test says so. */
 class Output extends Writable {

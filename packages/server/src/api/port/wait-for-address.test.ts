@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { PortError } from '../../base/errors/port-error.js';
-import { portErrorOf } from '../../base/errors/port-error.js';
-import { waitForAddress } from './wait-for-address.js';
+import type { PortError } from '../../base/errors/port-error.ts';
+import { portErrorOf } from '../../base/errors/port-error.ts';
+import { waitForAddress } from './wait-for-address.ts';
 
 const failed = (code: string): PortError => portErrorOf(Object.assign(new Error(code), { code }), 'db1', 7001);
 

@@ -1,4 +1,4 @@
-import { PortError } from '../../base/errors/port-error.js';
+import { PortError } from '../../base/errors/port-error.ts';
 
 /**
  * System error codes for a listen address that this machine does not have, or cannot resolve, yet.

@@ -6,8 +6,8 @@ import { findTrailerError, setTrailerStatus } from '@connectrpc/connect/protocol
 import { trailerFlag, trailerParse, trailerSerialize } from '@connectrpc/connect/protocol-grpc-web';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/state-machine';
-import { errorDetail } from './connect-error.js';
-import { rejected } from '../../base/errors/request-failure.js';
+import { errorDetail } from './connect-error.ts';
+import { rejected } from '../../base/errors/request-failure.ts';
 
 /**
  * Adds zkl's typed `ErrorDetail` to errors that Connect raises before a service runs, such as an

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import { Code, ConnectError, createContextKey, type HandlerContext } from '@connectrpc/connect';
-import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
-import type { Permit } from '../../security/auth/permit.js';
+import type { ConnectionCharges } from '../../coordination/client-limits/connection-usage.ts';
+import type { Permit } from '../../security/auth/permit.ts';
 
 /** The key under which Connect's handler context stores the caller's permit and address. */
 export const CALL = createContextKey<RpcCall | undefined>(undefined);

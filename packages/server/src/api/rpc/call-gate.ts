@@ -1,16 +1,16 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { ConnectError } from '@connectrpc/connect';
-import type { ChargedSocket, ConnectionCharges } from '../../coordination/client-limits/connection-usage.js';
-import type { AccessControl } from '../../security/auth/access-control.js';
-import { authorizationOf } from '../../security/auth/bearer-tokens.js';
-import type { Permit } from '../../security/auth/permit.js';
-import type { RpcCall } from './call-context-values.js';
-import { chargeCall, STREAM_BYTES, type HttpCall } from './call-memory-accounting.js';
-import { toConnectError } from './connect-error.js';
-import { Decompressor } from './decompress.js';
-import type { PartialRequests } from './partial-requests.js';
-import { UngrantedCalls } from './unauthorized-call-limit.js';
-import { reportRefusal, type WrapHandler } from './wrapped-router.js';
+import type { ChargedSocket, ConnectionCharges } from '../../coordination/client-limits/connection-usage.ts';
+import type { AccessControl } from '../../security/auth/access-control.ts';
+import { authorizationOf } from '../../security/auth/bearer-tokens.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { RpcCall } from './call-context-values.ts';
+import { chargeCall, STREAM_BYTES, type HttpCall } from './call-memory-accounting.ts';
+import { toConnectError } from './connect-error.ts';
+import { Decompressor } from './decompress.ts';
+import type { PartialRequests } from './partial-requests.ts';
+import { UngrantedCalls } from './unauthorized-call-limit.ts';
+import { reportRefusal, type WrapHandler } from './wrapped-router.ts';
 
 /** Options of `CallGate`. */
 export interface CallGateOptions {

@@ -1,6 +1,6 @@
-import type { Failure } from '../../base/errors/request-failure.js';
-import { ConnectionCharges, CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.js';
-import type { Permit } from '../../security/auth/permit.js';
+import type { Failure } from '../../base/errors/request-failure.ts';
+import { ConnectionCharges, CHARGES, type ChargedSocket } from '../../coordination/client-limits/connection-usage.ts';
+import type { Permit } from '../../security/auth/permit.ts';
 
 /** The heap that a call takes, as measured, without and with the Connect library. */
 export const STREAM_BYTES = 8 * 1024;

@@ -3,8 +3,8 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { ErrorDetailSchema, Outcome, type ErrorDetail } from '@zkl/protocol';
 import { ERROR_CODES, type ErrorCode } from '@zkl/state-machine';
 import { SHORT_PATH_BYTES_MAX } from '@zkl/wire';
-import { shownPath, type Failure } from '../../base/errors/request-failure.js';
-import { zxidToBigint } from '../../base/zxid-codec.js';
+import { shownPath, type Failure } from '../../base/errors/request-failure.ts';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
 
 /**
  * The Connect and gRPC status for each zkl error code. zkl's clients use the typed `ErrorDetail`;

@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { compressionGzip } from '@connectrpc/connect-node';
 import type { Compression } from '@connectrpc/connect/protocol';
 import { expect, it } from 'vitest';
-import { Decompressor } from './decompress.js';
+import { Decompressor } from './decompress.ts';
 
 it('decompresses four messages at a time, and skips those whose client is gone', async () => {
   let running = 0;

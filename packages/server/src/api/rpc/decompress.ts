@@ -3,9 +3,9 @@ import { deflate, inflate } from 'node:zlib';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { compressionBrotli, compressionGzip } from '@connectrpc/connect-node';
 import type { Compression } from '@connectrpc/connect/protocol';
-import { rejected } from '../../base/errors/request-failure.js';
-import { toConnectError } from './connect-error.js';
-import { tooLarge } from './request-decoding-limits.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { toConnectError } from './connect-error.ts';
+import { tooLarge } from './request-decoding-limits.ts';
 
 const compress = promisify(deflate);
 const decompress = promisify<Uint8Array, { maxOutputLength: number }, Buffer<ArrayBuffer>>(inflate);

@@ -1,8 +1,8 @@
 import type { DescMethod } from '@bufbuild/protobuf';
-import { toConnectError } from './connect-error.js';
-import { rejected } from '../../base/errors/request-failure.js';
-import { permitOf } from './call-context-values.js';
-import { wrapped, type Handler, type Router } from './wrapped-router.js';
+import { toConnectError } from './connect-error.ts';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { permitOf } from './call-context-values.ts';
+import { wrapped, type Handler, type Router } from './wrapped-router.ts';
 
 /**
  * Returns a router that checks the caller's permission for the method (`METHOD_NEEDS`) before every

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Http2Stream } from 'node:http2';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ReplyWindow, whileClientReads } from './large-reply-backpressure.js';
+import { ReplyWindow, whileClientReads } from './large-reply-backpressure.ts';
 
 test('replies beyond the window wait in order, and a cancelled one frees nothing', async () => {
   const window = new ReplyWindow();

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { PartialRequests, type PartialRequest } from './partial-requests.js';
+import { PartialRequests, type PartialRequest } from './partial-requests.ts';
 
 const FREE = 16 * 1024;
 

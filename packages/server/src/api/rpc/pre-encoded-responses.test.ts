@@ -21,11 +21,11 @@ import {
 } from '@connectrpc/connect-node';
 import { WatchResponseSchema, WatchService } from '@zkl/protocol';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../base/deferred.js';
-import { frameOf } from '../grpc/grpc-body.js';
-import { throughConnect } from '../services/connect-stream.js';
-import { ENCODED_RESPONSES, EncodedResponses } from './pre-encoded-responses.js';
-import type { RpcStream } from './rpc-stream.js';
+import { deferred } from '../../base/deferred.ts';
+import { frameOf } from '../grpc/grpc-body.ts';
+import { throughConnect } from '../services/connect-stream.ts';
+import { ENCODED_RESPONSES, EncodedResponses } from './pre-encoded-responses.ts';
+import type { RpcStream } from './rpc-stream.ts';
 
 function event(zxid: number, bytes = 0): Uint8Array {
   const batch = { zxid: BigInt(zxid), events: [{ path: '/app', data: new Uint8Array(bytes) }] };

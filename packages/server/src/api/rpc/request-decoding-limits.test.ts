@@ -8,7 +8,7 @@ import {
   WatchRequestSchema,
 } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { checkBinary, checkJson, decodeRequest, ELEMENTS_MAX } from './request-decoding-limits.js';
+import { checkBinary, checkJson, decodeRequest, ELEMENTS_MAX } from './request-decoding-limits.ts';
 
 const repeated = (...bytes: number[]): Buffer => Buffer.alloc(bytes.length * (ELEMENTS_MAX + 1), Buffer.from(bytes));
 const field = (number: number, content: Uint8Array, type = WireType.LengthDelimited): Uint8Array =>

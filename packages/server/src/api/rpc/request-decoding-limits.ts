@@ -7,9 +7,9 @@
 import { fromBinary, ScalarType, type DescField, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { rejected } from '../../base/errors/request-failure.js';
-import { needsGrant } from '../../security/auth/required-rights.js';
-import { toConnectError } from './connect-error.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { needsGrant } from '../../security/auth/required-rights.ts';
+import { toConnectError } from './connect-error.ts';
 
 /** Size limit of a message from a caller that may have no grant. The longest bearer token fits. */
 export const UNGRANTED_BYTES_MAX = 16 * 1024;

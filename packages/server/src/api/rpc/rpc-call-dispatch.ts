@@ -1,8 +1,8 @@
 import type { ConnectError } from '@connectrpc/connect';
 import { codeToString } from '@connectrpc/connect/protocol-connect';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
-import type { Permit } from '../../security/auth/permit.js';
-import type { RpcStream } from './rpc-stream.js';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { RpcStream } from './rpc-stream.ts';
 
 /** The outcome of a unary call. `unimplemented` means that the server has no such method. */
 export type CallAnswer =

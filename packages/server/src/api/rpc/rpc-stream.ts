@@ -1,6 +1,6 @@
 import type { ConnectError } from '@connectrpc/connect';
-import type { Permit } from '../../security/auth/permit.js';
-import type { EncodedBatch, EventBatch } from '../../coordination/watch/shared-events.js';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { EncodedBatch, EventBatch } from '../../coordination/watch/shared-events.ts';
 
 /** The handler of a streaming method. It must call `stream.open`. */
 export type OpenStream = (stream: RpcStream, permit: Permit | undefined) => void;

@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import type { Permit } from '../../security/auth/permit.js';
-import { UngrantedCalls } from './unauthorized-call-limit.js';
+import type { Permit } from '../../security/auth/permit.ts';
+import { UngrantedCalls } from './unauthorized-call-limit.ts';
 
 const permitOf = (isEnforced: boolean, hasGrant: boolean) =>
   ({ isEnforced, identity: { caller: { meets: () => hasGrant } } }) as unknown as Permit;

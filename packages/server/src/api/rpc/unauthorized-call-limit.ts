@@ -1,5 +1,5 @@
-import type { Permit } from '../../security/auth/permit.js';
-import type { HttpCall } from './call-memory-accounting.js';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { HttpCall } from './call-memory-accounting.ts';
 
 /** A streaming call takes about 40 KiB of heap. */
 const CALLS_MAX = 1_024;

@@ -3,10 +3,10 @@ import { AttachResponseSchema, ChangeType, WatchBatchSchema, WatchResponseSchema
 import { FRAME_HEAD_BYTES } from '@zkl/wire';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
-import { decodeBatch } from '../../testing/test-tree.js';
-import { frameOf } from '../grpc/grpc-body.js';
-import { batchFrame, batchFrameHead, eventsFrame, sharedFrame } from './watch-event-frames.js';
+import type { EncodedBatch } from '../../coordination/watch/shared-events.ts';
+import { decodeBatch } from '../../testing/test-tree.ts';
+import { frameOf } from '../grpc/grpc-body.ts';
+import { batchFrame, batchFrameHead, eventsFrame, sharedFrame } from './watch-event-frames.ts';
 
 const ids = fc.array(fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 1, max: 0xffff_ffff })), {
   maxLength: 200,

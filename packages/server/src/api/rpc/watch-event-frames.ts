@@ -1,10 +1,10 @@
 // Puts encoded watch batches into the frames of `AttachResponse` and `WatchResponse` messages,
 // without encoding them again.
 import { FRAME_HEAD_BYTES } from '@zkl/wire';
-import { unpooled } from '../../base/unpooled.js';
-import type { StepEvents } from '../../coordination/stream/watch-event-buffer.js';
-import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
-import type { RpcStream } from './rpc-stream.js';
+import { unpooled } from '../../base/unpooled.ts';
+import type { StepEvents } from '../../coordination/stream/watch-event-buffer.ts';
+import type { EncodedBatch } from '../../coordination/watch/shared-events.ts';
+import type { RpcStream } from './rpc-stream.ts';
 
 /**
  * Protobuf tags (field number and wire type 2, length-delimited). `AttachResponse.events` and

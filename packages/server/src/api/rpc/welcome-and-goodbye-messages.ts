@@ -2,10 +2,10 @@ import { create } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import { AttachResponseSchema, type AttachResponse, type ResponseHeader } from '@zkl/protocol';
 import { ERROR_CODES } from '@zkl/wire';
-import { errorDetail } from './connect-error.js';
-import type { Failure } from '../../base/errors/request-failure.js';
-import { STREAM_LAYOUT } from '../../coordination/stream/stream-attachment.js';
-import type { StreamWelcome } from '../../coordination/stream/stream-output.js';
+import { errorDetail } from './connect-error.ts';
+import type { Failure } from '../../base/errors/request-failure.ts';
+import { STREAM_LAYOUT } from '../../coordination/stream/stream-attachment.ts';
+import type { StreamWelcome } from '../../coordination/stream/stream-output.ts';
 
 /** The server state that the welcome and goodbye messages of a session stream report. */
 export interface AttachContext {

@@ -1,6 +1,6 @@
 import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import type { ConnectError, HandlerContext, ServiceImpl } from '@connectrpc/connect';
-import type { RpcCall } from './call-context-values.js';
+import type { RpcCall } from './call-context-values.ts';
 
 /** The part of Connect's router with which services are registered. */
 export interface Router {

@@ -1,8 +1,8 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
-import type { Failure } from '../../base/errors/request-failure.js';
-import type { Client } from '../../coordination/client-limits/per-owner-accounting.js';
-import type { Admission } from '../../coordination/request/admission.js';
-import type { GiveUp } from '../../coordination/request/deadline.js';
+import type { Failure } from '../../base/errors/request-failure.ts';
+import type { Client } from '../../coordination/client-limits/per-owner-accounting.ts';
+import type { Admission } from '../../coordination/request/admission.ts';
+import type { GiveUp } from '../../coordination/request/deadline.ts';
 
 /** What a call takes from the limits on requests in flight. */
 interface Load extends Client {

@@ -1,13 +1,13 @@
 import { create } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
 import { WhoAmIResponseSchema, type AuthService, type WhoAmIResponse } from '@zkl/protocol';
-import { ANYONE } from '../../security/auth/caller.js';
-import type { Permit } from '../../security/auth/permit.js';
-import type { PolicyStatus } from '../../security/auth/policy-status.js';
-import { CLUSTER_RIGHT_NAMES } from '../../security/auth/rights.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { rejected } from '../../base/errors/request-failure.js';
-import { permitOf, RpcCall } from '../rpc/call-context-values.js';
+import { ANYONE } from '../../security/auth/caller.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { PolicyStatus } from '../../security/auth/policy-status.ts';
+import { CLUSTER_RIGHT_NAMES } from '../../security/auth/rights.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { permitOf, RpcCall } from '../rpc/call-context-values.ts';
 
 const DIRECT_ONLY =
   'Authenticate is only for direct connections. Over HTTP, send the token with each request in the header "authorization: Bearer <token>".';

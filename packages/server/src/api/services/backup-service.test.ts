@@ -2,8 +2,8 @@ import { create } from '@bufbuild/protobuf';
 import { createContextValues, type HandlerContext } from '@connectrpc/connect';
 import { ReadLogRequestSchema } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { TestLog } from '../../testing/test-backups.js';
-import { backupService, type BackupServiceDependencies } from './backup-service.js';
+import { TestLog } from '../../testing/test-backups.ts';
+import { backupService, type BackupServiceDependencies } from './backup-service.ts';
 
 it('a page of the log has the digest of its last block, although writes are applied meanwhile', async () => {
   const log = new TestLog(1).add().add().add();

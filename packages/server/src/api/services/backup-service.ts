@@ -9,16 +9,16 @@ import {
   type BackupSummarySchema,
   type ReadLogRequest,
 } from '@zkl/protocol';
-import { NEEDS, type Requirement } from '../../security/auth/required-rights.js';
-import type { BackupOrigin, Page } from '../../backup/backup-pages.js';
-import type { BackupSender } from '../../backup/backup-sender.js';
-import { joinRecords } from '../../backup/records.js';
-import type { Coordination } from '../../coordination/coordination.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { permitOf } from '../rpc/call-context-values.js';
-import type { UnaryRequests } from './unary-requests.js';
-import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
+import { NEEDS, type Requirement } from '../../security/auth/required-rights.ts';
+import type { BackupOrigin, Page } from '../../backup/backup-pages.ts';
+import type { BackupSender } from '../../backup/backup-sender.ts';
+import { joinRecords } from '../../backup/records.ts';
+import type { Coordination } from '../../coordination/coordination.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { permitOf } from '../rpc/call-context-values.ts';
+import type { UnaryRequests } from './unary-requests.ts';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
 
 const LOG_PAGE_BYTES = 1 << 20;
 /** Limit on concurrent ReadLog calls, each of which holds one page of the log in memory. */

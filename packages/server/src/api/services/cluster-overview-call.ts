@@ -7,10 +7,10 @@ import {
   type Level,
   type OverviewResponse,
 } from '@zkl/protocol';
-import type { Coordination } from '../../coordination/coordination.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { ROLES, statusToProto, type ClusterServiceDependencies } from './cluster-service.js';
-import { listMembers, type MembersServiceDependencies } from './members-service.js';
+import type { Coordination } from '../../coordination/coordination.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { ROLES, statusToProto, type ClusterServiceDependencies } from './cluster-service.ts';
+import { listMembers, type MembersServiceDependencies } from './members-service.ts';
 
 /** Dependencies of `InspectService.Overview`. */
 export interface OverviewDependencies extends ClusterServiceDependencies, MembersServiceDependencies {

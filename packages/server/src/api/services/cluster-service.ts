@@ -1,12 +1,12 @@
 import { create } from '@bufbuild/protobuf';
 import type { NodeStatus, ServerId, Zxid } from '@zkl/consensus';
 import { Role, StatusResponseSchema, type StatusResponse } from '@zkl/protocol';
-import type { PolicyStatus } from '../../security/auth/policy-status.js';
-import type { ClusterUuids } from '../../replica/cluster-uuid.js';
-import type { StateVerdict } from '../../peer/messages/digest-codec.js';
-import type { DigestPoint } from '../../replica/digests/digest-ring.js';
-import { zxidToBigint } from '../../base/zxid-codec.js';
-import type { TlsStatus } from '../../security/tls/tls-status.js';
+import type { PolicyStatus } from '../../security/auth/policy-status.ts';
+import type { ClusterUuids } from '../../replica/cluster-uuid.ts';
+import type { StateVerdict } from '../../peer/messages/digest-codec.ts';
+import type { DigestPoint } from '../../replica/digests/digest-ring.ts';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
+import type { TlsStatus } from '../../security/tls/tls-status.ts';
 
 /** This server's view of another member of the cluster. */
 export interface PeerView {

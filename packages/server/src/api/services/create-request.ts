@@ -1,7 +1,7 @@
 import { CreateMode as ProtoCreateMode, type CreateOperation } from '@zkl/protocol';
 import { isSequential, TTL_MS_MAX, type CreateCommand, type CreateMode } from '@zkl/wire';
-import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
-import { pathFailure, valueFailure } from './request-checks.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { pathFailure, valueFailure } from './request-checks.ts';
 
 const MODES: Readonly<Record<ProtoCreateMode, CreateMode>> = {
   [ProtoCreateMode.UNSPECIFIED]: 'persistent',

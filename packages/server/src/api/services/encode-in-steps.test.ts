@@ -21,11 +21,11 @@ import {
   type ChildrenReply,
 } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { answerOne } from '../../coordination/request/answer-query.js';
-import { TestTree } from '../../testing/test-tree.js';
-import { JSON_RESPONSE } from '../rpc/call-context-values.js';
-import { encodeMultiRead, encodePage } from './encode-in-steps.js';
-import { childrenMessage, resultMessage } from './read-responses.js';
+import { answerOne } from '../../coordination/request/answer-query.ts';
+import { TestTree } from '../../testing/test-tree.ts';
+import { JSON_RESPONSE } from '../rpc/call-context-values.ts';
+import { encodeMultiRead, encodePage } from './encode-in-steps.ts';
+import { childrenMessage, resultMessage } from './read-responses.ts';
 
 const tree = new TestTree();
 const paths = ['/a', ...Array.from({ length: 1_001 }, (_, n) => `/a/"é${n}`)];

@@ -8,8 +8,8 @@ import type { HandlerContext } from '@connectrpc/connect';
 import * as p from '@zkl/protocol';
 import type { ReadSteps } from '@zkl/state-machine';
 import type { ChildrenReply, SingleReply } from '@zkl/wire';
-import { headerOf, JSON_RESPONSE, RpcCall } from '../rpc/call-context-values.js';
-import { childMessage, childrenMessage, resultMessage } from './read-responses.js';
+import { headerOf, JSON_RESPONSE, RpcCall } from '../rpc/call-context-values.ts';
+import { childMessage, childrenMessage, resultMessage } from './read-responses.ts';
 
 export const STEP_CHILDREN = 128;
 const PAGE = p.ListChildrenResponseSchema;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { EventLoopBudget } from './event-loop-budget.js';
+import { EventLoopBudget } from './event-loop-budget.ts';
 
 describe('the share of a turn', () => {
   it('is taken at once while there is some, and then by one after the other, in order', async () => {

@@ -14,9 +14,9 @@ import {
 } from '@zkl/protocol';
 import type { ClusterRules } from '@zkl/state-machine';
 import { SESSIONS_LIMIT_MAX, VALUE_BYTES_LIMIT_MAX, type Command, type LevelPlan } from '@zkl/wire';
-import type { MemberLevel } from '../../replica/feature-levels/plan-next-step.js';
-import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
-import type { UnaryRequests } from './unary-requests.js';
+import type { MemberLevel } from '../../replica/feature-levels/plan-next-step.ts';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import type { UnaryRequests } from './unary-requests.ts';
 
 /** Dependencies of the calls for the feature level and the cluster limits. */
 export interface LevelServiceDependencies {

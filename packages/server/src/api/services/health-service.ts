@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError, type ServiceImpl } from '@connectrpc/connect';
 import { grpcHealthV1 } from '@zkl/protocol';
-import type { ClusterView } from '../../replica/cluster-view.js';
+import type { ClusterView } from '../../replica/cluster-view.ts';
 
 type ServingStatus = grpcHealthV1.HealthCheckResponse_ServingStatus;
 type HealthCheckResponse = grpcHealthV1.HealthCheckResponse;

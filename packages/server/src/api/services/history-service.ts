@@ -8,13 +8,13 @@ import {
   type PastVersion,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
-import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Permit } from '../../security/auth/permit.js';
-import { rejected } from '../../base/errors/request-failure.js';
-import { pathFailure } from './request-checks.js';
-import { statToProto } from '../../coordination/watch/stat-codec.js';
-import type { UnaryRequests } from './unary-requests.js';
-import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
+import { NEEDS } from '../../security/auth/required-rights.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { pathFailure } from './request-checks.ts';
+import { statToProto } from '../../coordination/watch/stat-codec.ts';
+import type { UnaryRequests } from './unary-requests.ts';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
 
 /** Maximum and default number of versions in one page of GetHistory. */
 const PAGE_VERSIONS_MAX = 1_000;

@@ -4,10 +4,10 @@ import { fromBinary, toJsonString, type DescMessage } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { WatchBatchSchema, WatchResponseSchema } from '@zkl/protocol';
 import { FRAME_HEAD_BYTES, FRAME_MESSAGE, writeFrameHead } from '@zkl/wire';
-import { unpooled } from '../../base/unpooled.js';
-import type { EncodedBatch, EventBatch } from '../../coordination/watch/shared-events.js';
-import { FLAG_STAT } from '../../coordination/watch/watch-spec.js';
-import { eventLoopBudget } from './event-loop-budget.js';
+import { unpooled } from '../../base/unpooled.ts';
+import type { EncodedBatch, EventBatch } from '../../coordination/watch/shared-events.ts';
+import { FLAG_STAT } from '../../coordination/watch/watch-spec.ts';
+import { eventLoopBudget } from './event-loop-budget.ts';
 
 /** The binary size of the events that one step converts, in a few milliseconds. */
 const STEP_BYTES = 32 * 1024;

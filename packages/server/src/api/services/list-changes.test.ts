@@ -1,7 +1,7 @@
 import type { ListChangesResponse } from '@zkl/protocol';
 import { ChangeHistory } from '@zkl/state-machine';
 import { expect, test } from 'vitest';
-import { listChanges } from './list-changes.js';
+import { listChanges } from './list-changes.ts';
 
 test('a page ends after 50,000 visits or 1,000 changes, and a cursor may start at any write', () => {
   const history = new ChangeHistory();

@@ -2,8 +2,8 @@ import { create } from '@bufbuild/protobuf';
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import * as p from '@zkl/protocol';
 import { type ChangeHistory, ChangeView } from '@zkl/state-machine';
-import { badArguments, type Failure } from '../../base/errors/request-failure.js';
-import { zxidToBigint } from '../../base/zxid-codec.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.ts';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
 
 /** These limits keep a page within a few milliseconds of the event loop. */
 const VISITS_MAX = 50_000;

@@ -2,7 +2,7 @@
 import { create } from '@bufbuild/protobuf';
 import { LockInfoSchema, LockMode, type ListLocksRequest, type LockInfo } from '@zkl/protocol';
 import { matchesFilter, type ZnodeStateMachine } from '@zkl/state-machine';
-import { zxidToBigint } from '../../base/zxid-codec.js';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
 
 /** Sorts after every path, so that the lock index has nothing to list from such a cursor. */
 const CURSOR = 'redlock:';

@@ -9,15 +9,15 @@ import {
   type ResponseHeader,
 } from '@zkl/protocol';
 import { ERROR_CODES, isValidPath } from '@zkl/wire';
-import { badArguments, type Failure } from '../../base/errors/request-failure.js';
-import { zxidToBigint } from '../../base/zxid-codec.js';
-import { Acquisition } from '../../coordination/lock-service/acquisition.js';
-import { formatLease, parseLease, type Lease } from '../../coordination/lock-service/lease.js';
-import { failIf, LockCall, LockError, type LockDependencies } from '../../coordination/lock-service/lock-call.js';
-import { entryPrefixOf } from '../../coordination/lock-service/repeated-acquire.js';
-import { LeasePriority, release, renew } from '../../coordination/lock-service/renew-and-release.js';
-import { pathFailure, valueFailure } from './request-checks.js';
-import type { UnaryRequests } from './unary-requests.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.ts';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
+import { Acquisition } from '../../coordination/lock-service/acquisition.ts';
+import { formatLease, parseLease, type Lease } from '../../coordination/lock-service/lease.ts';
+import { failIf, LockCall, LockError, type LockDependencies } from '../../coordination/lock-service/lock-call.ts';
+import { entryPrefixOf } from '../../coordination/lock-service/repeated-acquire.ts';
+import { LeasePriority, release, renew } from '../../coordination/lock-service/renew-and-release.ts';
+import { pathFailure, valueFailure } from './request-checks.ts';
+import type { UnaryRequests } from './unary-requests.ts';
 
 /** An id is as secret as its lease, so it must be long enough to be random. */
 const ID_CHARS = { min: 22, max: 128 };

@@ -8,15 +8,15 @@ import {
   type ListMembersResponse,
   type MemberSchema,
 } from '@zkl/protocol';
-import { badArguments, rejected } from '../../base/errors/request-failure.js';
-import { deadlineOf } from '../../coordination/request/deadline.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import type { MemberRequest } from '../../peer/messages/member-request.js';
-import type { Replica } from '../../replica/replica.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { permitOf } from '../rpc/call-context-values.js';
-import { historyToProto } from './cluster-service.js';
-import type { UnaryRequests } from './unary-requests.js';
+import { badArguments, rejected } from '../../base/errors/request-failure.ts';
+import { deadlineOf } from '../../coordination/request/deadline.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import type { MemberRequest } from '../../peer/messages/member-request.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { permitOf } from '../rpc/call-context-values.ts';
+import { historyToProto } from './cluster-service.ts';
+import type { UnaryRequests } from './unary-requests.ts';
 
 /** Dependencies of the calls that list and change the members. */
 export interface MembersServiceDependencies {

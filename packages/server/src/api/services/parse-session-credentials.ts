@@ -1,8 +1,8 @@
 import type { Zxid } from '@zkl/consensus';
 import type { SessionRef } from '@zkl/protocol';
-import { badArguments, type Failure } from '../../base/errors/request-failure.js';
-import { zxidFromBigint } from '../../base/zxid-codec.js';
-import type { SessionCredentials } from '../../coordination/session/session-access.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.ts';
+import { zxidFromBigint } from '../../base/zxid-codec.ts';
+import type { SessionCredentials } from '../../coordination/session/session-access.ts';
 
 /** Converts the session of a request. `history` is the cluster UUID that the request expects. */
 export function credentialsOf(ref: SessionRef, history: Uint8Array | undefined): SessionCredentials {

@@ -17,9 +17,9 @@ import {
   type ResponseHeader,
 } from '@zkl/protocol';
 import type { ChildAnswer, SingleReply } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { failureDetail } from '../../coordination/watch/failure-detail.js';
-import { statToProto } from '../../coordination/watch/stat-codec.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { failureDetail } from '../../coordination/watch/failure-detail.ts';
+import { statToProto } from '../../coordination/watch/stat-codec.ts';
 
 /*
  * Converts the results of reads to ZnodeService's response messages. The results within a

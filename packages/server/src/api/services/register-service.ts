@@ -2,10 +2,10 @@ import { create } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
 import { GuessResponseSchema, ReadResponseSchema, WriteResponseSchema, type RegisterService } from '@zkl/protocol';
 import { QUERY_REGISTER } from '@zkl/wire';
-import { QUERY_NEEDS } from '../../security/auth/required-rights.js';
-import type { UnaryRequests } from './unary-requests.js';
-import { checked, valueFailure } from './request-checks.js';
-import { zxidToBigint } from '../../base/zxid-codec.js';
+import { QUERY_NEEDS } from '../../security/auth/required-rights.ts';
+import type { UnaryRequests } from './unary-requests.ts';
+import { checked, valueFailure } from './request-checks.ts';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
 
 /**
  * Implements RegisterService: a single replicated value that clients write, read, or compare with a

@@ -1,6 +1,6 @@
 import { isValidPath, type Command } from '@zkl/state-machine';
 import { findPathProblem } from '@zkl/wire';
-import { rejected, shownPath, type Failure } from '../../base/errors/request-failure.js';
+import { rejected, shownPath, type Failure } from '../../base/errors/request-failure.ts';
 
 /**
  * Returns the first of `failures` that is defined, or else the command. Requests are validated here

@@ -12,31 +12,31 @@ import {
   WatchService,
   ZnodeService,
 } from '@zkl/protocol';
-import type { Coordination } from '../../coordination/coordination.js';
-import type { FeatureLevels } from '../../replica/feature-levels/feature-levels.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import type { ClusterView } from '../../replica/cluster-view.js';
-import { valueBytesPossible } from '../../options/message-sizes.js';
-import type { OpenStream } from '../rpc/rpc-stream.js';
-import { isDiscardedRead, LOADING } from '../../base/errors/snapshot-still-loading.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import { wrapped, type Router, type WrapHandler } from '../rpc/wrapped-router.js';
-import { authService } from './auth-service.js';
-import { backupService, type BackupServiceDependencies } from './backup-service.js';
-import { statusToProto, type ClusterServiceDependencies } from './cluster-service.js';
-import { healthService } from './health-service.js';
-import { addReflection } from './reflection/reflection-service.js';
-import { inspectService, type InspectDependencies } from './inspect-service.js';
-import { levelService, levelToProto, type LevelServiceDependencies } from './feature-level-service.js';
-import { lockService } from './lock-service.js';
-import { membersService, type MembersServiceDependencies } from './members-service.js';
-import { registerService } from './register-service.js';
-import { sessionService } from './session-service.js';
-import type { UnaryRequests } from './unary-requests.js';
-import { throughConnect } from './connect-stream.js';
-import { historyService, type HistorySource } from './history-service.js';
-import { znodeReads } from './znode-reads.js';
-import { znodeWrites } from './znode-writes.js';
+import type { Coordination } from '../../coordination/coordination.ts';
+import type { FeatureLevels } from '../../replica/feature-levels/feature-levels.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import { valueBytesPossible } from '../../options/message-sizes.ts';
+import type { OpenStream } from '../rpc/rpc-stream.ts';
+import { isDiscardedRead, LOADING } from '../../base/errors/snapshot-still-loading.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import { wrapped, type Router, type WrapHandler } from '../rpc/wrapped-router.ts';
+import { authService } from './auth-service.ts';
+import { backupService, type BackupServiceDependencies } from './backup-service.ts';
+import { statusToProto, type ClusterServiceDependencies } from './cluster-service.ts';
+import { healthService } from './health-service.ts';
+import { addReflection } from './reflection/reflection-service.ts';
+import { inspectService, type InspectDependencies } from './inspect-service.ts';
+import { levelService, levelToProto, type LevelServiceDependencies } from './feature-level-service.ts';
+import { lockService } from './lock-service.ts';
+import { membersService, type MembersServiceDependencies } from './members-service.ts';
+import { registerService } from './register-service.ts';
+import { sessionService } from './session-service.ts';
+import type { UnaryRequests } from './unary-requests.ts';
+import { throughConnect } from './connect-stream.ts';
+import { historyService, type HistorySource } from './history-service.ts';
+import { znodeReads } from './znode-reads.ts';
+import { znodeWrites } from './znode-writes.ts';
 
 /** Sending an Exchange response in one piece costs a third of sending its messages separately. */
 const COALESCE_MS = 5;

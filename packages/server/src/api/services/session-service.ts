@@ -8,10 +8,10 @@ import {
   type SessionService,
 } from '@zkl/protocol';
 import { SECRET_HASH_BYTES, type Command } from '@zkl/wire';
-import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
-import type { SessionToucher } from '../../coordination/session/heartbeat-forwarder.js';
-import type { UnaryRequests } from './unary-requests.js';
-import { zxidToBigint } from '../../base/zxid-codec.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import type { SessionToucher } from '../../coordination/session/heartbeat-forwarder.ts';
+import type { UnaryRequests } from './unary-requests.ts';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
 
 /** Implements SessionService's unary methods: Open, KeepAlive and Close. */
 export function sessionService(

@@ -24,12 +24,12 @@ import {
   type TransactionOperation,
   type TransactionResult,
 } from '@zkl/wire';
-import { badArguments, type Failure } from '../../base/errors/request-failure.js';
-import { readCreate } from './create-request.js';
-import { failureDetail } from '../../coordination/watch/failure-detail.js';
-import { pathFailure, valueFailure } from './request-checks.js';
-import { statToProto } from '../../coordination/watch/stat-codec.js';
-import { zxidFromBigint } from '../../base/zxid-codec.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.ts';
+import { readCreate } from './create-request.ts';
+import { failureDetail } from '../../coordination/watch/failure-detail.ts';
+import { pathFailure, valueFailure } from './request-checks.ts';
+import { statToProto } from '../../coordination/watch/stat-codec.ts';
+import { zxidFromBigint } from '../../base/zxid-codec.ts';
 
 const RELATIONS: Readonly<Record<Relation, CompareOperator>> = {
   [Relation.UNSPECIFIED]: '=',

@@ -17,37 +17,37 @@ import {
   type Result,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
-import { unaryWriteBytes } from '../../options/memory-warnings.js';
-import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Permit } from '../../security/auth/permit.js';
-import { toConnectError } from '../rpc/connect-error.js';
-import type { Client, Owners } from '../../coordination/client-limits/per-owner-accounting.js';
-import type { ReplicatedLimits } from '../../coordination/client-limits/session-client-id-limits.js';
-import type { Admission } from '../../coordination/request/admission.js';
-import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
-import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { noLeader } from '../../coordination/request/leader-wait.js';
-import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
-import { WriteCompletion } from '../../coordination/request/write-completion.js';
+import { unaryWriteBytes } from '../../options/memory-warnings.ts';
+import { NEEDS } from '../../security/auth/required-rights.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import { toConnectError } from '../rpc/connect-error.ts';
+import type { Client, Owners } from '../../coordination/client-limits/per-owner-accounting.ts';
+import type { ReplicatedLimits } from '../../coordination/client-limits/session-client-id-limits.ts';
+import type { Admission } from '../../coordination/request/admission.ts';
+import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.ts';
+import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.ts';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { noLeader } from '../../coordination/request/leader-wait.ts';
+import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.ts';
+import { WriteCompletion } from '../../coordination/request/write-completion.ts';
 import {
   submitWrite,
   type WritePathDependencies,
   type WriteReply,
   type WriteRequest,
-} from '../../coordination/request/write-path.js';
-import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
-import { addressOf, permitOf } from '../rpc/call-context-values.js';
+} from '../../coordination/request/write-path.ts';
+import type { LevelGate } from '../../replica/feature-levels/level-gate.ts';
+import { addressOf, permitOf } from '../rpc/call-context-values.ts';
 import {
   awaitedBy,
   type SessionAccess,
   type SessionCall,
   type SessionCredentials,
-} from '../../coordination/session/session-access.js';
-import { admitted, type End } from './admitted-call.js';
-import { credentialsOf, isSession, NO_SESSION } from './parse-session-credentials.js';
-import { readWriteId, reusedWriteId } from './write-id.js';
-import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
+} from '../../coordination/session/session-access.ts';
+import { admitted, type End } from './admitted-call.ts';
+import { credentialsOf, isSession, NO_SESSION } from './parse-session-credentials.ts';
+import { readWriteId, reusedWriteId } from './write-id.ts';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
 
 /** The parts of the server that unary calls of all services use. */
 export interface UnaryRequestsDependencies extends WriteRules, WritePathDependencies, ReadPathDependencies {

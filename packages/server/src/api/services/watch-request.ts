@@ -1,11 +1,11 @@
 import { ChangeType as ProtoChangeType, WatchScope as ProtoWatchScope, type WatchRequest } from '@zkl/protocol';
 import type { WatchScope, ChangeType } from '@zkl/wire';
-import { badArguments, type Failure } from '../../base/errors/request-failure.js';
-import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval.js';
-import { ALL_TYPES, TYPE_BITS } from '../../coordination/watch/watch-spec.js';
-import type { WatchStart } from '../../coordination/watch/watch-hub.js';
-import { pathFailure } from './request-checks.js';
-import { zxidFromBigint } from '../../base/zxid-codec.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.ts';
+import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval.ts';
+import { ALL_TYPES, TYPE_BITS } from '../../coordination/watch/watch-spec.ts';
+import type { WatchStart } from '../../coordination/watch/watch-hub.ts';
+import { pathFailure } from './request-checks.ts';
+import { zxidFromBigint } from '../../base/zxid-codec.ts';
 
 const SCOPES: Readonly<Record<ProtoWatchScope, WatchScope | undefined>> = {
   [ProtoWatchScope.UNSPECIFIED]: undefined,

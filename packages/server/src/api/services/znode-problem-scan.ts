@@ -10,10 +10,10 @@ import {
 } from '@zkl/state-machine';
 import type { Quota } from '@zkl/wire';
 import { DEADLOCK_MS, WAIT_REPORT } from '@zkl/wire/internal';
-import { LatestResult, type Computed } from '../../base/cached-computation.js';
-import { isDiscardedRead } from '../../base/errors/snapshot-still-loading.js';
-import { zxidToBigint } from '../../base/zxid-codec.js';
-import type { Inspection } from '../../coordination/inspect/collect-server-reports.js';
+import { LatestResult, type Computed } from '../../base/cached-computation.ts';
+import { isDiscardedRead } from '../../base/errors/snapshot-still-loading.ts';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
+import type { Inspection } from '../../coordination/inspect/collect-server-reports.ts';
 
 /** A scan is reused for this multiple of its cost, which limits scanning to 5 % of the time. */
 const REUSE_FACTOR = 19;

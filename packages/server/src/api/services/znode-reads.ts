@@ -10,7 +10,7 @@ import {
   WITH_STAT,
   type SingleReply,
 } from '@zkl/wire';
-import type { Permit } from '../../security/auth/permit.js';
+import type { Permit } from '../../security/auth/permit.ts';
 import {
   answerCount,
   answerEach,
@@ -18,12 +18,12 @@ import {
   MULTI_READS_MAX,
   weigh,
   type SingleQuery,
-} from '../../coordination/request/answer-query.js';
-import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
-import type { UnaryRequests } from './unary-requests.js';
-import { childrenMessage, countMessage, existsMessage, getMessage, quotaMessage } from './read-responses.js';
-import { encodeMultiRead, encodePage, STEP_CHILDREN } from './encode-in-steps.js';
-import { pathFailure } from './request-checks.js';
+} from '../../coordination/request/answer-query.ts';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import type { UnaryRequests } from './unary-requests.ts';
+import { childrenMessage, countMessage, existsMessage, getMessage, quotaMessage } from './read-responses.ts';
+import { encodeMultiRead, encodePage, STEP_CHILDREN } from './encode-in-steps.ts';
+import { pathFailure } from './request-checks.ts';
 
 /**
  * A response is encoded after its read has ended, so the time for that is estimated from its size.

@@ -13,12 +13,12 @@ import {
   type ZnodeService,
 } from '@zkl/protocol';
 import type { Command, Quota } from '@zkl/wire';
-import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
-import { readCreate } from './create-request.js';
-import type { UnaryRequests } from './unary-requests.js';
-import { checked, pathFailure, valueFailure } from './request-checks.js';
-import { statToProto } from '../../coordination/watch/stat-codec.js';
-import { readTransaction, transactionToProto } from './transaction-codec.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { readCreate } from './create-request.ts';
+import type { UnaryRequests } from './unary-requests.ts';
+import { checked, pathFailure, valueFailure } from './request-checks.ts';
+import { statToProto } from '../../coordination/watch/stat-codec.ts';
+import { readTransaction, transactionToProto } from './transaction-codec.ts';
 
 type Writes = 'create' | 'put' | 'set' | 'delete' | 'deleteRecursive' | 'transact' | 'setQuota';
 

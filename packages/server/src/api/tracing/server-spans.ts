@@ -3,12 +3,12 @@ import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import { formatZxid } from '@zkl/consensus';
 import { ErrorDetailSchema, type ResponseHeader } from '@zkl/protocol';
 import { failSpan, quietly, type Telemetry, type TelemetrySpan } from '@zkl/wire';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { shownPath } from '../../base/errors/request-failure.js';
-import { headerOf, RpcCall } from '../rpc/call-context-values.js';
-import type { WrapHandler } from '../rpc/wrapped-router.js';
-import { zxidFromBigint } from '../../base/zxid-codec.js';
-import { parseTraceparent } from './traceparent.js';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { shownPath } from '../../base/errors/request-failure.ts';
+import { headerOf, RpcCall } from '../rpc/call-context-values.ts';
+import type { WrapHandler } from '../rpc/wrapped-router.ts';
+import { zxidFromBigint } from '../../base/zxid-codec.ts';
+import { parseTraceparent } from './traceparent.ts';
 
 /**
  * The statuses that mark a span as failed. Any other error, such as a missing znode, is a correct

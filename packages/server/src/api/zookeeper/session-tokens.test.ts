@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import type { Replica } from '../../replica/replica.js';
-import { TestCluster, until } from '../../testing/peer-cluster.js';
-import { SessionTokens } from './session-tokens.js';
+import type { Replica } from '../../replica/replica.ts';
+import { TestCluster, until } from '../../testing/peer-cluster.ts';
+import { SessionTokens } from './session-tokens.ts';
 
 it('resends a token that was lost with a peer connection that comes back at once', async () => {
   const cluster = await TestCluster.open([1, 2]);

@@ -1,8 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import { compareZxid, type ServerId, type Zxid } from '@zkl/consensus';
 import { peerV1 } from '@zkl/protocol';
-import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
-import type { Replica } from '../../replica/replica.js';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
+import type { Replica } from '../../replica/replica.ts';
 
 const SWEEP_MS = 1_000;
 const PER_MESSAGE_MAX = 500;

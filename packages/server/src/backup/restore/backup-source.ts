@@ -1,10 +1,10 @@
 import { dirname } from 'node:path';
 import { compareZxid } from '@zkl/consensus';
-import { backupsIn } from '../backup-file.js';
-import { BackupError, loadBackup, readBackupHead, type BackupHead, type Until } from '../index.js';
-import { ServerError } from '../../base/errors/server-error.js';
-import { hexOf } from '../../replica/generate-ids.js';
-import { oldMembersOf, type Source } from './source-state.js';
+import { backupsIn } from '../backup-file.ts';
+import { BackupError, loadBackup, readBackupHead, type BackupHead, type Until } from '../index.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { hexOf } from '../../replica/generate-ids.ts';
+import { oldMembersOf, type Source } from './source-state.ts';
 
 /** What follows the cluster id and UUID in a name that `zkl backup save` has chosen. */
 const TIME_AND_ZXID = /\d{8}T\d{6}Z-[0-9a-f]{16}\.zklb$/;

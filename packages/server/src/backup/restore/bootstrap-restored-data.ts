@@ -2,11 +2,11 @@ import { joinOperations, type LoggedMemberList, type ServerId } from '@zkl/conse
 import type { RestoredData } from '@zkl/log-store';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_OF_MEMBERS, LEVEL_OF_RULES } from '@zkl/wire';
-import { ServerError } from '../../base/errors/server-error.js';
-import { initialListOf } from '../../replica/membership.js';
-import { newDataIncarnation } from '../../replica/generate-ids.js';
-import { idsOf } from '../../options/parse-member-addresses.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { initialListOf } from '../../replica/membership.ts';
+import { newDataIncarnation } from '../../replica/generate-ids.ts';
+import { idsOf } from '../../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
 
 /** Number of sessions that one write expires. */
 const SESSIONS_PER_WRITE = 256;

@@ -3,13 +3,13 @@ import { compareZxid, formatZxid, minZxid, sameZxid, ZXID_ZERO, type Zxid } from
 import { readStoppedFolder, type StoppedFolder } from '@zkl/log-store';
 import { type ChangeHistory, ZnodeStateMachine } from '@zkl/state-machine';
 import type { ClusterLimits } from '@zkl/wire';
-import { TimeSearch } from '../time-search.js';
-import { isEpochStart, momentOf, writesWanted, type Until } from '../restore-point.js';
-import { ServerError } from '../../base/errors/server-error.js';
-import { hexOf } from '../../replica/generate-ids.js';
-import { isUnfinishedOldRestore } from '../../replica/identity/recovered-log-checks.js';
-import { limitsOf } from '../../replica/feature-levels/feature-levels.js';
-import { oldMembersOf, type Source } from './source-state.js';
+import { TimeSearch } from '../time-search.ts';
+import { isEpochStart, momentOf, writesWanted, type Until } from '../restore-point.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { hexOf } from '../../replica/generate-ids.ts';
+import { isUnfinishedOldRestore } from '../../replica/identity/recovered-log-checks.ts';
+import { limitsOf } from '../../replica/feature-levels/feature-levels.ts';
+import { oldMembersOf, type Source } from './source-state.ts';
 
 /**
  * Replays the data directory of a stopped server. The tail of its log is kept even if it is not

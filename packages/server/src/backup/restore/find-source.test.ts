@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import type { HardState } from '@zkl/consensus';
 import { openDataFolder, SEGMENT_BYTES_MIN } from '@zkl/log-store';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { resolveOptions } from '../../options/resolve-options.js';
+import { resolveOptions } from '../../options/resolve-options.ts';
 import {
   corrupt,
   creation,
@@ -13,11 +13,11 @@ import {
   TestLog,
   uuidOf,
   writeBackup,
-} from '../../testing/test-backups.js';
-import { memberListOf } from '../../testing/test-member-lists.js';
-import type { BackupHead, Until } from '../index.js';
-import { findSource } from './find-source.js';
-import type { Source } from './source-state.js';
+} from '../../testing/test-backups.ts';
+import { memberListOf } from '../../testing/test-member-lists.ts';
+import type { BackupHead, Until } from '../index.ts';
+import { findSource } from './find-source.ts';
+import type { Source } from './source-state.ts';
 
 const LOG = new TestLog(6);
 const DEFAULTS = resolveOptions({});

@@ -9,13 +9,13 @@
 import { readdir, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { isDataFolder, lockFolder, LogStoreError, refuseUnfinishedRestore } from '@zkl/log-store';
-import { STANDARD_INPUT } from '../frames.js';
-import { isFollowFolder, type Until } from '../index.js';
-import { ServerError } from '../../base/errors/server-error.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { newestBackupIn, readBackupSource } from './backup-source.js';
-import { readDataDirectorySource } from './data-directory-source.js';
-import type { Source } from './source-state.js';
+import { STANDARD_INPUT } from '../frames.ts';
+import { isFollowFolder, type Until } from '../index.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { newestBackupIn, readBackupSource } from './backup-source.ts';
+import { readDataDirectorySource } from './data-directory-source.ts';
+import type { Source } from './source-state.ts';
 
 /** A restore source that has been located but not read yet. */
 export interface FoundSource {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { knownEpochOf } from './parse-known-epoch.js';
-import type { RestoreRequest } from './restore-types.js';
+import { knownEpochOf } from './parse-known-epoch.ts';
+import type { RestoreRequest } from './restore-types.ts';
 
 it.each([
   ['0281492156579847', 65_540],

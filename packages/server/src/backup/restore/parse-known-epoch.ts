@@ -1,7 +1,7 @@
-import { readZxid } from '../../base/command-line/parse-zxid-or-time.js';
-import { ServerError } from '../../base/errors/server-error.js';
-import { zxidFromBigint } from '../../base/zxid-codec.js';
-import type { RestoreRequest } from './restore-types.js';
+import { readZxid } from '../../base/command-line/parse-zxid-or-time.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { zxidFromBigint } from '../../base/zxid-codec.ts';
+import type { RestoreRequest } from './restore-types.ts';
 
 /** It keeps zxids within a signed 64-bit integer, with headroom for future elections. */
 const EPOCH_MAX = 2_000_000_000;

@@ -1,19 +1,19 @@
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { createServer } from '../../create-server.js';
-import type { ServerOptionsInput } from '../../options/define-options.js';
-import { resolveOptions } from '../../options/resolve-options.js';
-import { writeAuthority, writeCertificate } from '../../security/certificates/index.js';
-import { directoryOfTest, uuidOf } from '../../testing/test-backups.js';
+import { createServer } from '../../create-server.ts';
+import type { ServerOptionsInput } from '../../options/define-options.ts';
+import { resolveOptions } from '../../options/resolve-options.ts';
+import { writeAuthority, writeCertificate } from '../../security/certificates/index.ts';
+import { directoryOfTest, uuidOf } from '../../testing/test-backups.ts';
 import {
   startOldServer,
   stopOldServers,
   STOPPED,
   WITH_DATA,
   type ProbeResponse,
-} from '../../testing/test-old-server.js';
-import { OldServers } from './probe-old-servers.js';
+} from '../../testing/test-old-server.ts';
+import { OldServers } from './probe-old-servers.ts';
 
 afterEach(() => {
   vi.useRealTimers();

@@ -3,12 +3,12 @@ import { readdir } from 'node:fs/promises';
 import { compareZxid, formatZxid, sameZxid, ZXID_ZERO } from '@zkl/consensus';
 import { isDataFolder, LogStoreError, readStoppedFolder, type StoppedFolder } from '@zkl/log-store';
 import { ChangeHistory, ChangeView, DEFAULT_LIMITS, SnapshotDamagedError } from '@zkl/state-machine';
-import { BackupError, unreadable, unusable } from '../backup-error.js';
-import type { BackupHead } from '../headers.js';
-import type { LoadedBackup } from '../load-backup.js';
-import { BLOCK_BYTES_MAX, BLOCK_CHANGES_MAX, type ChangeVisitor, type replayChanges } from '../replay-changes.js';
-import { momentOf, type Until } from '../restore-point.js';
-import { ServerError } from '../../base/errors/server-error.js';
+import { BackupError, unreadable, unusable } from '../backup-error.ts';
+import type { BackupHead } from '../headers.ts';
+import type { LoadedBackup } from '../load-backup.ts';
+import { BLOCK_BYTES_MAX, BLOCK_CHANGES_MAX, type ChangeVisitor, type replayChanges } from '../replay-changes.ts';
+import { momentOf, type Until } from '../restore-point.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
 import {
   replayLimitsOf,
   searchDataDirectory,
@@ -16,7 +16,7 @@ import {
   loadState,
   usableSnapshots,
   warningsAbout,
-} from './data-directory-source.js';
+} from './data-directory-source.ts';
 
 type Loaded = Pick<LoadedBackup, 'state' | 'warnings' | 'latestZxid'> & { readonly head: Pick<BackupHead, 'history'> };
 

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { LogStoreError } from '@zkl/log-store';
 import { DEFAULT_LIMITS, OtherLimitsError, SnapshotDamagedError } from '@zkl/state-machine';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { resolveOptions } from '../../options/resolve-options.js';
-import { creation, directoryOfTest, TestLog } from '../../testing/test-backups.js';
-import { BackupError } from '../index.js';
-import { ownerWarnings, restoreError, warningsOf } from './restore-checks.js';
-import { oldMembersOf, type Source } from './source-state.js';
+import { resolveOptions } from '../../options/resolve-options.ts';
+import { creation, directoryOfTest, TestLog } from '../../testing/test-backups.ts';
+import { BackupError } from '../index.ts';
+import { ownerWarnings, restoreError, warningsOf } from './restore-checks.ts';
+import { oldMembersOf, type Source } from './source-state.ts';
 
 type Findings = Parameters<typeof warningsOf>[2];
 

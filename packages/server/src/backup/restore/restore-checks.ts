@@ -4,16 +4,16 @@ import { LogStoreError, readStoppedFolder } from '@zkl/log-store';
 import { isOutOfDescriptors } from '@zkl/log-store/internal';
 import { OtherLimitsError, SnapshotDamagedError } from '@zkl/state-machine';
 import { LEVEL_OF_MEMBERS } from '@zkl/wire';
-import { BackupError } from '../index.js';
-import { RESTORE_EPOCHS } from '../../replica/identity/find-mismatch.js';
-import { ServerError } from '../../base/errors/server-error.js';
-import { toServerError } from '../../base/errors/to-server-error.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { formatAddress, idsOf } from '../../options/parse-member-addresses.js';
-import { limitsToRaise } from '../../options/message-sizes.js';
-import { knownEpochOf, refuse } from './parse-known-epoch.js';
-import type { RestoreRequest } from './restore-types.js';
-import type { Source } from './source-state.js';
+import { BackupError } from '../index.ts';
+import { RESTORE_EPOCHS } from '../../replica/identity/find-mismatch.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { toServerError } from '../../base/errors/to-server-error.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { formatAddress, idsOf } from '../../options/parse-member-addresses.ts';
+import { limitsToRaise } from '../../options/message-sizes.ts';
+import { knownEpochOf, refuse } from './parse-known-epoch.ts';
+import type { RestoreRequest } from './restore-types.ts';
+import type { Source } from './source-state.ts';
 
 /** From this epoch on, a zxid has more than 53 bits and does not fit a double exactly. */
 const EPOCH_BEYOND_DOUBLES = 2 ** 21;

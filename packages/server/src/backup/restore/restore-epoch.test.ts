@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { hasClockGrown, restoreEpoch, restoreEpochOver } from './restore-epoch.js';
+import { hasClockGrown, restoreEpoch, restoreEpochOver } from './restore-epoch.ts';
 
 const WEEK_MS = 7 * 86_400_000;
 

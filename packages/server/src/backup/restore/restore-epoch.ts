@@ -1,4 +1,4 @@
-import { RESTORE_EPOCHS } from '../../replica/identity/find-mismatch.js';
+import { RESTORE_EPOCHS } from '../../replica/identity/find-mismatch.ts';
 
 const MS_PER_EPOCH = 10_000;
 /** One week. It is below `RESTORE_EPOCHS`, so restores from the same data stay in one range. */

@@ -1,7 +1,7 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { parseAddress, type Members } from '../../options/parse-member-addresses.js';
-import type { RestoreReport } from './restore-types.js';
+import { parseAddress, type Members } from '../../options/parse-member-addresses.ts';
+import type { RestoreReport } from './restore-types.ts';
 
 /** The state and metadata that a restore has read, from any kind of source. */
 export interface Source {

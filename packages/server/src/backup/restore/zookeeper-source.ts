@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
-import { readTextFileSync } from '../../base/files/read-text-file.js';
-import { ServerError } from '../../base/errors/server-error.js';
-import { dataLimitOf } from '../../options/memory-warnings.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { parsePolicy } from '../../security/auth/parse-policy.js';
-import { aclBypass } from '../../security/auth/policy-status.js';
-import { oldMembersOf, type Source } from './source-state.js';
+import { readTextFileSync } from '../../base/files/read-text-file.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { dataLimitOf } from '../../options/memory-warnings.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { parsePolicy } from '../../security/auth/parse-policy.ts';
+import { aclBypass } from '../../security/auth/policy-status.ts';
+import { oldMembersOf, type Source } from './source-state.ts';
 
 /** What `zkl-server import` reads: ZooKeeper's `dataDir`, and its `dataLogDir` if it has one. */
 export interface ImportRequest {

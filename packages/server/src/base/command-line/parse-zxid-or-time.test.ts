@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseZxidOrTime, readZxid, readZxidMoment } from './parse-zxid-or-time.js';
+import { parseZxidOrTime, readZxid, readZxidMoment } from './parse-zxid-or-time.ts';
 
 const timeMs = Date.UTC(2026, 2, 14, 9, 30);
 const nowMs = timeMs + 90 * 60_000;

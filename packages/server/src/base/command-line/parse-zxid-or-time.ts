@@ -1,5 +1,5 @@
 /** Reads zxids, fencing tokens and times, for every command that takes one. */
-import { readTime, type Refusal } from './parse-time.js';
+import { readTime, type Refusal } from './parse-time.ts';
 
 /**
  * A point in a cluster's past. With `mayBeClock`, the text was such as `9:30`: the caller must

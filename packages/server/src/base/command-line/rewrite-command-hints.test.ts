@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { rewriteCommandHint } from './rewrite-command-hints.js';
+import { rewriteCommandHint } from './rewrite-command-hints.ts';
 
 const HINT = 'Run `zkl cluster start`, or "zkl-server restore". zkl keeps the data. Read its log: zkl cluster logs 1';
 const startedBy = (script: string, agent = 'npm/11.0.0 node/v24.0.0'): NodeJS.ProcessEnv => ({

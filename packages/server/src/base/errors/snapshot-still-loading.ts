@@ -1,4 +1,4 @@
-import { rejected, type Failure } from './request-failure.js';
+import { rejected, type Failure } from './request-failure.ts';
 
 /**
  * The error for a read that cannot wait until this server has znodes again. While a snapshot loads:

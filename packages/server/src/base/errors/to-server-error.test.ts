@@ -1,6 +1,6 @@
 import { CommittedLost } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { toServerError } from './to-server-error.js';
+import { toServerError } from './to-server-error.ts';
 
 it('tells what to do when the others have lost what this server knows to be committed', () => {
   const error = toServerError(new CommittedLost({ epoch: 3, counter: 1 }, { epoch: 3, counter: 3 }));

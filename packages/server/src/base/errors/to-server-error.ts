@@ -2,8 +2,8 @@ import { CommittedLost, formatZxid } from '@zkl/consensus';
 import { LogStoreError, type LogStoreErrorCode } from '@zkl/log-store';
 import { DESCRIPTOR_ADVICE, isOutOfDescriptors } from '@zkl/log-store/internal';
 import { OtherLimitsError } from '@zkl/state-machine';
-import { PortError, type PortErrorCode } from './port-error.js';
-import { ServerError, type ServerErrorCode } from './server-error.js';
+import { PortError, type PortErrorCode } from './port-error.ts';
+import { ServerError, type ServerErrorCode } from './server-error.ts';
 
 const PORT_CODES: Readonly<Record<PortErrorCode, ServerErrorCode>> = {
   PORT_IN_USE: 'PORT_IN_USE',

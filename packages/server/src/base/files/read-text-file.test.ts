@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { readTextFile, readTextFileSync, readTextOnce } from './read-text-file.js';
+import { readTextFile, readTextFileSync, readTextOnce } from './read-text-file.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'zkl-text-'));
 afterAll(() => rmSync(directory, { recursive: true }));

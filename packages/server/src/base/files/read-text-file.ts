@@ -1,8 +1,8 @@
 import { closeSync, openSync, readFileSync, readSync, statSync, type Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { pathHint } from '@zkl/wire/internal';
-import { ServerError } from '../errors/server-error.js';
-import { decodeText } from './decode-text.js';
+import { ServerError } from '../errors/server-error.ts';
+import { decodeText } from './decode-text.ts';
 
 /** Size limit of a file of options, certificates or keys, and of a policy. */
 const FILE_BYTES_MAX = 1024 * 1024;

@@ -2,8 +2,8 @@ import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { silentLogger } from '../logging/logger.js';
-import { WatchedFiles } from './watched-files.js';
+import { silentLogger } from '../logging/logger.ts';
+import { WatchedFiles } from './watched-files.ts';
 
 function watchNumber(everyMs?: number) {
   const folder = mkdtempSync(join(tmpdir(), 'zkl-files-'));

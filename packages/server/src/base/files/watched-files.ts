@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { ServerError } from '../errors/server-error.js';
-import type { Logger } from '../logging/logger.js';
-import { readTextFile, readTextFileSync, type Decode } from './read-text-file.js';
+import { ServerError } from '../errors/server-error.ts';
+import type { Logger } from '../logging/logger.ts';
+import { readTextFile, readTextFileSync, type Decode } from './read-text-file.ts';
 
 /** Interval at which the files are checked for changes. */
 const RELOAD_MS = 10_000;

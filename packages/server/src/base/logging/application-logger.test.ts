@@ -1,6 +1,6 @@
 import pino from 'pino';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { adaptLogger } from './application-logger.js';
+import { adaptLogger } from './application-logger.ts';
 
 it('keeps the bindings and the level of a child of pino, and writes the message once', () => {
   const write = vi.fn();

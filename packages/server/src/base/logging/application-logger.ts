@@ -1,6 +1,6 @@
 import { LOGGERS_HINT, toLoggerAdapter } from '@zkl/wire/internal';
-import type { LogFields, Logger } from './logger.js';
-import { ServerError } from '../errors/server-error.js';
+import type { LogFields, Logger } from './logger.ts';
+import { ServerError } from '../errors/server-error.ts';
 
 /** `console`, a logger of pino, winston or NestJS, or an object with pino's `info` and `warn`. */
 export type ApplicationLogger =

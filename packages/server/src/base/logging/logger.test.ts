@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { LogOutput } from './log-output.js';
-import { createProcessLogger } from './logger.js';
+import { LogOutput } from './log-output.ts';
+import { createProcessLogger } from './logger.ts';
 
 it('escapes in JSON lines what a terminal would interpret, without changing the values', () => {
   let output = '';

@@ -1,8 +1,8 @@
 import pino from 'pino';
-import { escapeControls } from '../escape-controls.js';
-import { StartupSummary } from './startup-summary.js';
-import { LogOutput } from './log-output.js';
-import { prettyStream } from './pretty-stream.js';
+import { escapeControls } from '../escape-controls.ts';
+import { StartupSummary } from './startup-summary.ts';
+import { LogOutput } from './log-output.ts';
+import { prettyStream } from './pretty-stream.ts';
 
 /**
  * The structured fields of a log line. `event` is a stable name for the kind of line. Fields must

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { prettyLine } from './pretty-stream.js';
+import { prettyLine } from './pretty-stream.ts';
 
 const line = (fields: object): string => `${JSON.stringify({ time: '2026-01-02T03:04:05.678Z', ...fields })}\n`;
 

@@ -1,5 +1,5 @@
 import pino from 'pino';
-import { escapeControls } from '../escape-controls.js';
+import { escapeControls } from '../escape-controls.ts';
 
 /** The shape of the lines that the process logger writes. */
 export interface LogLine {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { StartupSummary } from './startup-summary.js';
+import { StartupSummary } from './startup-summary.ts';
 
 /** The greeting's lines, and the names of the events that it leaves alone. */
 function outputOf(listening: object, events: string): string[] {

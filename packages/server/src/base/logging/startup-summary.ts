@@ -1,5 +1,5 @@
-import { escapeControls } from '../escape-controls.js';
-import type { LogLine } from './pretty-stream.js';
+import { escapeControls } from '../escape-controls.ts';
+import type { LogLine } from './pretty-stream.ts';
 
 /** The fields of the event `listening`. */
 interface Listening extends LogLine {

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { prepareCacheDirectory } from './compile-cache.js';
+import { prepareCacheDirectory } from './compile-cache.ts';
 
 describe.skipIf(process.platform === 'win32')('the directory of the compile cache', () => {
   let home: string;

@@ -1,5 +1,5 @@
-import { ServerError } from '../errors/server-error.js';
-import { nodeVersionProblem } from './nodejs-version.js';
+import { ServerError } from '../errors/server-error.ts';
+import { nodeVersionProblem } from './nodejs-version.ts';
 
 /** What a server uses outside its own memory. */
 export interface Uses {

@@ -1,8 +1,8 @@
 import type { Writable } from 'node:stream';
-import { unpooled } from '../../base/unpooled.js';
-import type { Failure } from '../../base/errors/request-failure.js';
-import type { Permit } from '../../security/auth/permit.js';
-import type { Owner } from './per-owner-accounting.js';
+import { unpooled } from '../../base/unpooled.ts';
+import type { Failure } from '../../base/errors/request-failure.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { Owner } from './per-owner-accounting.ts';
 
 /** A property instead of a WeakMap, because node:http2 exposes only proxies of its sockets. */
 export const CHARGES = Symbol('holding');

@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
 import { peerV1 } from '@zkl/protocol';
-import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
-import type { Replica } from '../../replica/replica.js';
-import type { Owners } from './per-owner-accounting.js';
-import type { ReplicatedLimits } from './session-client-id-limits.js';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Owners } from './per-owner-accounting.ts';
+import type { ReplicatedLimits } from './session-client-id-limits.ts';
 
 const IDS_PER_PING_MAX = 4_096;
 /** This many of the longest client ids fit into the smallest frame. */

@@ -1,14 +1,14 @@
 import { PassThrough, Writable } from 'node:stream';
 import { CommandReader, encodeCommand } from '@zkl/wire';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { clientMemory } from '../../options/memory-warnings.js';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { TestTree } from '../../testing/test-tree.js';
-import { ConnectionCharges } from './connection-usage.js';
-import type { Owner } from './per-owner-accounting.js';
-import { ReplicatedLimits } from './session-client-id-limits.js';
-import { testOwners } from '../../testing/test-owners.js';
+import { clientMemory } from '../../options/memory-warnings.ts';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { TestTree } from '../../testing/test-tree.ts';
+import { ConnectionCharges } from './connection-usage.ts';
+import type { Owner } from './per-owner-accounting.ts';
+import { ReplicatedLimits } from './session-client-id-limits.ts';
+import { testOwners } from '../../testing/test-owners.ts';
 
 afterEach(() => void vi.useRealTimers());
 

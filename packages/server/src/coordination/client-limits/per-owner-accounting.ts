@@ -1,11 +1,11 @@
 import { reserveOf, type ErrorCode } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import type { Logger } from '../../base/logging/logger.js';
-import { clientMemory } from '../../options/memory-warnings.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { ANYONE } from '../../security/auth/caller.js';
-import type { Permit } from '../../security/auth/permit.js';
-import { RequestCounts } from './request-counts.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { clientMemory } from '../../options/memory-warnings.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { ANYONE } from '../../security/auth/caller.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import { RequestCounts } from './request-counts.ts';
 
 /** The limits that all clients share: the name that messages give to each, and its error code. */
 const LIMITS = {

@@ -1,4 +1,4 @@
-import type { Owner } from './per-owner-accounting.js';
+import type { Owner } from './per-owner-accounting.ts';
 
 /** How this server has learned who owns an entry. */
 export type ChargeSource = 'admitted' | 'attached' | 'peer';

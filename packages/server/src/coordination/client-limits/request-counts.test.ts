@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RequestCounts } from './request-counts.js';
+import { RequestCounts } from './request-counts.ts';
 
 it('reports a steady rate at any moment, and none after ten seconds without a request', () => {
   const counts = new RequestCounts();

@@ -1,9 +1,9 @@
 import { compareZxid, formatZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { DEFAULT_LIMITS, type Result, type ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_RESERVES, MAY_USE_RESERVE, readUtf8, type CommandReader } from '@zkl/wire';
-import type { Failure } from '../../base/errors/request-failure.js';
-import { ReplicatedCharges } from './replicated-entry-owners.js';
-import type { Client, Owner } from './per-owner-accounting.js';
+import type { Failure } from '../../base/errors/request-failure.ts';
+import { ReplicatedCharges } from './replicated-entry-owners.ts';
+import type { Client, Owner } from './per-owner-accounting.ts';
 
 /** Near a limit, each new charge checks this many old ones, so that under 1 % are out of date. */
 const CHECKS_NEAR_LIMIT = 256;

@@ -1,9 +1,9 @@
 import { ClientsState } from '@zkl/protocol';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { zxidToBigint } from '../../base/zxid-codec.js';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import { TestStream } from '../../testing/test-stream.js';
-import { ownerUsage } from './owner-usage.js';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import { TestStream } from '../../testing/test-stream.ts';
+import { ownerUsage } from './owner-usage.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -8,16 +8,16 @@ import {
   type ServerClients,
   type SessionInfo,
 } from '@zkl/protocol';
-import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.js';
-import type { Logger } from '../../base/logging/logger.js';
-import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
-import { PeerQueries, QUERY_TIMEOUT_MS, type PeerQuery, type PeerResponse } from '../../peer/peer-queries.js';
-import type { Replica } from '../../replica/replica.js';
-import type { SessionExpirer } from '../session/session-expirer.js';
-import type { Attachments } from '../stream/attachments.js';
-import type { OwnerUsage } from './owner-usage.js';
-import { RecentActivity } from './recent-activity.js';
-import { WaitReports } from './wait-reports.js';
+import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
+import { PeerQueries, QUERY_TIMEOUT_MS, type PeerQuery, type PeerResponse } from '../../peer/peer-queries.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { SessionExpirer } from '../session/session-expirer.ts';
+import type { Attachments } from '../stream/attachments.ts';
+import type { OwnerUsage } from './owner-usage.ts';
+import { RecentActivity } from './recent-activity.ts';
+import { WaitReports } from './wait-reports.ts';
 
 /** How long a report waits for a member that is paused or overloaded. */
 const REPORT_WAIT_MS = 300;

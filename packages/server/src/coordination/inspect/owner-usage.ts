@@ -1,6 +1,6 @@
 import type { ClientUsage } from '@zkl/protocol';
-import type { Owner } from '../client-limits/per-owner-accounting.js';
-import type { SessionStreamDependencies } from '../stream/stream-dependencies.js';
+import type { Owner } from '../client-limits/per-owner-accounting.ts';
+import type { SessionStreamDependencies } from '../stream/stream-dependencies.ts';
 
 export type OwnerUsage = Omit<ClientUsage, '$typeName' | '$unknown'>;
 

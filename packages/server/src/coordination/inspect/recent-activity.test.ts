@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import { memberListOf } from '../../testing/test-member-lists.js';
-import { RecentActivity } from './recent-activity.js';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import { memberListOf } from '../../testing/test-member-lists.ts';
+import { RecentActivity } from './recent-activity.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

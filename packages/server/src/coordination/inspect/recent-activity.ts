@@ -1,6 +1,6 @@
 import type { NodeStatus, Zxid } from '@zkl/consensus';
 import { ChangeView } from '@zkl/state-machine';
-import type { Replica } from '../../replica/replica.js';
+import type { Replica } from '../../replica/replica.ts';
 
 type RoleChange = Pick<NodeStatus, 'role' | 'serving' | 'epoch'> & { atMs: number; leaderId: number; reason: string };
 

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { peerV1, type NestedWait } from '@zkl/protocol';
 import { WAIT_REPORT, waitSizeOf } from '@zkl/wire/internal';
-import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.js';
+import { badArguments, rejected, type Failure } from '../../base/errors/request-failure.ts';
 
 /** The size of all reports that a server keeps, in the units of `waitSizeOf`. */
 const TOTAL_SIZE_MAX = 256 * WAIT_REPORT.sizeMax;

@@ -1,10 +1,10 @@
 import { asCaller, encodeCommand, OPEN_ACL, type Acl, type Command, type WriteId } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
 import { describe, expect, it } from 'vitest';
-import type { Logger } from '../../base/logging/logger.js';
-import { silentLogger } from '../../base/logging/logger.js';
-import { TestTree } from '../../testing/test-tree.js';
-import { DataLimit } from './data-limit.js';
+import type { Logger } from '../../base/logging/logger.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { TestTree } from '../../testing/test-tree.ts';
+import { DataLimit } from './data-limit.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,9 +1,9 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand, KIND_MASK, KIND_SET, reserveOf, tagOf } from '@zkl/wire';
-import type { Logger } from '../../base/logging/logger.js';
-import type { Propose } from '../session/stepwise-session-close.js';
-import { ReserveShares } from './data-reserve-shares.js';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { Propose } from '../session/stepwise-session-close.ts';
+import { ReserveShares } from './data-reserve-shares.ts';
 import {
   changesNothing,
   createdOrDeletedBy,
@@ -12,7 +12,7 @@ import {
   overheadOf,
   type Growth,
   type GrowthState,
-} from './estimate-data-growth.js';
+} from './estimate-data-growth.ts';
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
 export interface DataLimitDependencies {

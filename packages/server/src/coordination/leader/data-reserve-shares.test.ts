@@ -1,6 +1,6 @@
 import { asCaller, encodeCommand } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { ReserveShares } from './data-reserve-shares.js';
+import { ReserveShares } from './data-reserve-shares.ts';
 
 // In these tests, the session with counter N has N ephemeral znodes, and the share is two.
 it.each([

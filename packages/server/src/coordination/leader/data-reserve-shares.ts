@@ -1,5 +1,5 @@
 import { CommandReader, readUtf8, type Zxid } from '@zkl/wire';
-import { SessionMap } from '../session/session-map.js';
+import { SessionMap } from '../session/session-map.ts';
 
 /** The average number of sessions that one check may look up. */
 const LOOKUPS_PER_CHECK = 256;

@@ -1,6 +1,6 @@
 import { aclBytes, type ZnodeStateMachine } from '@zkl/state-machine';
 import { isValidPath, type Command, type TransactionOperation } from '@zkl/wire';
-import { ancestorsOf, isOutside, sequenceScope, subtreeScopes } from './pending-write-scopes.js';
+import { ancestorsOf, isOutside, sequenceScope, subtreeScopes } from './pending-write-scopes.ts';
 
 /** The state machine reads needed to estimate how much data a write adds. */
 export type GrowthState = Pick<ZnodeStateMachine, 'exists' | 'isImplicitContainer' | 'register'>;

@@ -1,7 +1,7 @@
 import { encodeCommand, type TransactionOperation } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { TestTree } from '../../testing/test-tree.js';
-import { JOIN_WAIT_MS, JOIN_WAITS_MAX, JoinBatcher, JOINS_MAX, type Rounds } from './join-batcher.js';
+import { TestTree } from '../../testing/test-tree.ts';
+import { JOIN_WAIT_MS, JOIN_WAITS_MAX, JoinBatcher, JOINS_MAX, type Rounds } from './join-batcher.ts';
 
 const OTHER = encodeCommand({ kind: 'delete', path: '/other', expectedVersion: -1 });
 

@@ -1,7 +1,7 @@
 import type { ConsensusNode } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { CommandReader, KIND_EXISTS, KIND_MASK, KIND_TRANSACTION, LOCK_ENTRY_PREFIX, readUtf8, tagOf } from '@zkl/wire';
-import type { Propose } from '../session/stepwise-session-close.js';
+import type { Propose } from '../session/stepwise-session-close.ts';
 
 /**
  * How long a write that joins a lock's queue is delayed, waiting for another write to batch with.

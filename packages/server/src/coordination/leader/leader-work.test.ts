@@ -11,8 +11,8 @@ import {
   type CreateMode,
 } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { TestCoordination, type TestSettings } from '../../testing/test-coordination.js';
-import { MARK_PERIOD_MS } from '../reaper/elapsed-time-marks.js';
+import { TestCoordination, type TestSettings } from '../../testing/test-coordination.ts';
+import { MARK_PERIOD_MS } from '../reaper/elapsed-time-marks.ts';
 
 let server: TestCoordination;
 const NOT_LEADER = { kind: 'refused', reason: 'notLeader' } as const;

@@ -1,9 +1,9 @@
 import { CommandReader, encodeCommand, HAS_SESSION, KIND_MASK, KIND_SESSION_CLOSE, tagOf } from '@zkl/wire';
 import { hasImplicitMarker } from '@zkl/wire/internal';
-import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
-import type { DataLimit } from './data-limit.js';
-import type { Propose, SessionEndings } from '../session/stepwise-session-close.js';
-import { WaitingWrites, type Offer } from './writes-awaiting-space.js';
+import type { LevelGate } from '../../replica/feature-levels/level-gate.ts';
+import type { DataLimit } from './data-limit.ts';
+import type { Propose, SessionEndings } from '../session/stepwise-session-close.ts';
+import { WaitingWrites, type Offer } from './writes-awaiting-space.ts';
 
 /** The components that `ProposalGate` consults before it proposes a write. */
 export interface ProposalGateDependencies {

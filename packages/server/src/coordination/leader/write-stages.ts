@@ -1,10 +1,10 @@
 import type { Zxid } from '@zkl/consensus';
-import type { Logger } from '../../base/logging/logger.js';
-import type { Replica } from '../../replica/replica.js';
-import { SessionEndings, type Propose } from '../session/stepwise-session-close.js';
-import { DataLimit } from './data-limit.js';
-import { JoinBatcher } from './join-batcher.js';
-import { ProposalGate } from './proposal-gate.js';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { SessionEndings, type Propose } from '../session/stepwise-session-close.ts';
+import { DataLimit } from './data-limit.ts';
+import { JoinBatcher } from './join-batcher.ts';
+import { ProposalGate } from './proposal-gate.ts';
 
 /** What the stages need beside the replica. */
 export interface LeaderStagesDependencies {

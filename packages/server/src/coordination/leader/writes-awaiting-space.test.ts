@@ -2,7 +2,7 @@
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { encodeCommand, reserveOf, type Command, type CommandTags, type TransactionOperation } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { TestCoordination } from '../../testing/test-coordination.js';
+import { TestCoordination } from '../../testing/test-coordination.ts';
 
 const MAX = 100_000;
 const bytes = (length: number): Uint8Array => new Uint8Array(length);

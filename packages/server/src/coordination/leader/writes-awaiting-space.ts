@@ -1,6 +1,6 @@
 import { CommandReader, IS_ORDERED, readUtf8, tagOf } from '@zkl/wire';
-import type { ProposalReply } from '../../base/proposal-reply.js';
-import type { Fit } from './data-limit.js';
+import type { ProposalReply } from '../../base/proposal-reply.ts';
+import type { Fit } from './data-limit.ts';
 
 type Done = (reply: ProposalReply) => void;
 

@@ -1,7 +1,7 @@
 import { encodeCommand, finishRead } from '@zkl/state-machine';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
-import { TestTree } from '../../testing/test-tree.js';
-import { isQueued, LockQueues } from './lock-queues.js';
+import { TestTree } from '../../testing/test-tree.ts';
+import { isQueued, LockQueues } from './lock-queues.ts';
 
 function setUp({ otherChildren = 0, changesMax = 10_000, bytesMax = 1 << 20 } = {}) {
   const tree = new TestTree({ changesMax });

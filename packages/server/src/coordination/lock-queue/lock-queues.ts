@@ -2,8 +2,8 @@ import { sameZxid, type Zxid } from '@zkl/consensus';
 import { ChangeView, type ReadSteps, type ZnodeStateMachine } from '@zkl/state-machine';
 import type { Stat } from '@zkl/wire';
 import { lockEntryOf, nextEntryNumber } from '@zkl/wire/internal';
-import type { ChangeSource } from '../watch/change-source.js';
-import { bytesOf, EntryQueue, type QueuedEntry } from './entry-queue.js';
+import type { ChangeSource } from '../watch/change-source.ts';
+import { bytesOf, EntryQueue, type QueuedEntry } from './entry-queue.ts';
 
 type Tree = Pick<ZnodeStateMachine, 'children' | 'exists' | 'session'>;
 

@@ -1,8 +1,8 @@
 import { afterEach, assert, beforeEach, describe, expect, it, vi } from 'vitest';
-import { TestLocks } from '../../testing/test-locks.js';
-import { permitFor } from '../../testing/test-permit.js';
-import type { AcquireOutcome } from './acquisition.js';
-import { entryPrefixOf, ID_IN_USE, isRepeat } from './repeated-acquire.js';
+import { TestLocks } from '../../testing/test-locks.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import type { AcquireOutcome } from './acquisition.ts';
+import { entryPrefixOf, ID_IN_USE, isRepeat } from './repeated-acquire.ts';
 
 let locks: TestLocks;
 beforeEach(() => {

@@ -1,14 +1,14 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import { LOCK_ENTRY_PREFIX, type Compare, type TransactionOperation } from '@zkl/wire';
 import { formatEntryName, IMPLICIT_MARKER } from '@zkl/wire/internal';
-import { badArguments, rejected } from '../../base/errors/request-failure.js';
-import type { QueuedEntry } from '../lock-queue/entry-queue.js';
-import { isQueued, type Entry, type QueueView } from '../lock-queue/lock-queues.js';
-import { secretHashOf } from '../session/session-access.js';
-import { parentOf } from '../watch/watch-spec.js';
-import { secretOf, validMs, WAIT_TTLS_MAX, type Lease } from './lease.js';
-import { failIf, LockError, type LockCall } from './lock-call.js';
-import { entryPrefixOf, ID_IN_USE, isRepeat } from './repeated-acquire.js';
+import { badArguments, rejected } from '../../base/errors/request-failure.ts';
+import type { QueuedEntry } from '../lock-queue/entry-queue.ts';
+import { isQueued, type Entry, type QueueView } from '../lock-queue/lock-queues.ts';
+import { secretHashOf } from '../session/session-access.ts';
+import { parentOf } from '../watch/watch-spec.ts';
+import { secretOf, validMs, WAIT_TTLS_MAX, type Lease } from './lease.ts';
+import { failIf, LockError, type LockCall } from './lock-call.ts';
+import { entryPrefixOf, ID_IN_USE, isRepeat } from './repeated-acquire.ts';
 
 /** The validated fields of an `AcquireRequest`. */
 export interface AcquireParameters {

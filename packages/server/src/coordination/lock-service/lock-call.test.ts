@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { rejected } from '../../base/errors/request-failure.js';
-import type { Permit } from '../../security/auth/permit.js';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { Acquisition } from './acquisition.js';
-import { LockCall, type LockError } from './lock-call.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { Acquisition } from './acquisition.ts';
+import { LockCall, type LockError } from './lock-call.ts';
 
 let server: TestCoordination;
 

@@ -1,17 +1,17 @@
 import type { Zxid } from '@zkl/consensus';
 import { encodeCommand, type Command, type ReadSteps, type Result, type ZnodeStateMachine } from '@zkl/state-machine';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import type { Entry, LockQueues } from '../lock-queue/lock-queues.js';
-import { admitWrite } from '../request/admit-write.js';
-import { deadlineOf } from '../request/deadline.js';
-import { noLeader } from '../request/leader-wait.js';
-import { awaitRead } from '../request/read-path.js';
-import { WriteCompletion } from '../request/write-completion.js';
-import { submitWrite } from '../request/write-path.js';
-import type { SessionStreamDependencies } from '../stream/stream-dependencies.js';
-import { admitWatch } from '../watch/open-watch.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { NEEDS } from '../../security/auth/required-rights.ts';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import type { Entry, LockQueues } from '../lock-queue/lock-queues.ts';
+import { admitWrite } from '../request/admit-write.ts';
+import { deadlineOf } from '../request/deadline.ts';
+import { noLeader } from '../request/leader-wait.ts';
+import { awaitRead } from '../request/read-path.ts';
+import { WriteCompletion } from '../request/write-completion.ts';
+import { submitWrite } from '../request/write-path.ts';
+import type { SessionStreamDependencies } from '../stream/stream-dependencies.ts';
+import { admitWatch } from '../watch/open-watch.ts';
 
 /** The server components that serve `LockService`. */
 export interface LockDependencies extends SessionStreamDependencies {

@@ -1,8 +1,8 @@
 import { beforeEach, expect, it } from 'vitest';
-import { TestLocks } from '../../testing/test-locks.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { formatLease, parseLease, validMs, type Lease } from './lease.js';
-import { LeasePriority, release, renew } from './renew-and-release.js';
+import { TestLocks } from '../../testing/test-locks.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { formatLease, parseLease, validMs, type Lease } from './lease.ts';
+import { LeasePriority, release, renew } from './renew-and-release.ts';
 
 const NOT_HELD = { failure: { code: 'SESSION_EXPIRED' } };
 

@@ -1,10 +1,10 @@
 import { compareZxid, formatZxid, type Zxid } from '@zkl/consensus';
-import { rejected } from '../../base/errors/request-failure.js';
-import { isQueued } from '../lock-queue/lock-queues.js';
-import { isSecretOf, secretHashOf } from '../session/session-access.js';
-import { parentOf } from '../watch/watch-spec.js';
-import { validMs, type Lease } from './lease.js';
-import { LockError, type LockCall } from './lock-call.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { isQueued } from '../lock-queue/lock-queues.ts';
+import { isSecretOf, secretHashOf } from '../session/session-access.ts';
+import { parentOf } from '../watch/watch-spec.ts';
+import { validMs, type Lease } from './lease.ts';
+import { LockError, type LockCall } from './lock-call.ts';
 
 const NOT_HELD =
   'The lease does not hold the lock: it has expired, was released or removed, or is still waiting. Stop the protected work, and acquire the lock again.';

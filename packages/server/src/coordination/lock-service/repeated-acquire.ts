@@ -1,7 +1,7 @@
 /** Tells a repeated `Acquire` from another request that has the same path and id. */
 import { createHash } from 'node:crypto';
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
-import { badArguments, type Failure } from '../../base/errors/request-failure.js';
+import { badArguments, type Failure } from '../../base/errors/request-failure.ts';
 
 /** The failure of a request whose id belongs to another request. */
 export const ID_IN_USE: Failure = badArguments(

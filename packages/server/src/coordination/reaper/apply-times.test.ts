@@ -1,7 +1,7 @@
 import { sample } from '@zkl/dev-tools/sample';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ApplyTimes, type TimelinePoint } from './apply-times.js';
+import { ApplyTimes, type TimelinePoint } from './apply-times.ts';
 
 const at = (counter: number) => ({ epoch: 1, counter });
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand, type WriteId } from '@zkl/wire';
-import { TestTree } from '../../testing/test-tree.js';
-import { MARK_PERIOD_MS, TimeMarks } from './elapsed-time-marks.js';
-import { ApplyTimes } from './apply-times.js';
+import { TestTree } from '../../testing/test-tree.ts';
+import { MARK_PERIOD_MS, TimeMarks } from './elapsed-time-marks.ts';
+import { ApplyTimes } from './apply-times.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

@@ -1,7 +1,7 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import type { NamedReap } from '@zkl/state-machine';
 import type { WriteId } from '@zkl/wire';
-import type { ApplyTimes } from './apply-times.js';
+import type { ApplyTimes } from './apply-times.ts';
 
 /** A series of time marks at a fixed interval. Series with longer intervals reach further back. */
 interface Series {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Reaper } from './reaper.js';
-import { ApplyTimes } from './apply-times.js';
+import { Reaper } from './reaper.ts';
+import { ApplyTimes } from './apply-times.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

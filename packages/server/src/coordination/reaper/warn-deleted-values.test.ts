@@ -1,8 +1,8 @@
 // Tests the warning through the whole coordination layer, with the real state machine.
 import type { Command } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '../../base/logging/logger.js';
-import { TestCoordination } from '../../testing/test-coordination.js';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { TestCoordination } from '../../testing/test-coordination.ts';
 
 let server: TestCoordination;
 let lines: { path?: string; suppressed?: number; message: string | undefined }[];

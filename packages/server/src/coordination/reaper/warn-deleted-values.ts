@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@zkl/consensus';
-import type { Logger } from '../../base/logging/logger.js';
+import type { Logger } from '../../base/logging/logger.ts';
 
 const PERIOD_MS = 60_000;
 /** The most paths that are logged in one period. Further deletions are only counted. */

@@ -1,7 +1,7 @@
 import type { ExpiredNodeAnswer, ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, type NodeRef, type TransactionCommand } from '@zkl/wire';
-import { MARK_PERIOD_MS, TimeMarks } from './elapsed-time-marks.js';
-import { ApplyTimes } from './apply-times.js';
+import { MARK_PERIOD_MS, TimeMarks } from './elapsed-time-marks.ts';
+import { ApplyTimes } from './apply-times.ts';
 
 /** The server components needed to track the ages of znodes. */
 export interface ZnodeAgesDependencies {

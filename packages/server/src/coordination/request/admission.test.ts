@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { testOwners } from '../../testing/test-owners.js';
-import { Admission } from './admission.js';
+import { testOwners } from '../../testing/test-owners.ts';
+import { Admission } from './admission.ts';
 
 /** An admission for four requests and 100 bytes, with a stalled request of each of these sizes. */
 function withStalled(...sizes: number[]) {

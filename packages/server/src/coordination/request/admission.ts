@@ -1,4 +1,4 @@
-import type { Owner, Owners } from '../client-limits/per-owner-accounting.js';
+import type { Owner, Owners } from '../client-limits/per-owner-accounting.ts';
 
 /** How often `whenEmpty` checks whether all requests have completed. */
 const POLL_MS = 2;

@@ -1,10 +1,10 @@
 import { runInNewContext } from 'node:vm';
 import { encodeCommand, KIND_AS, KIND_SET_LIMITS, LEVEL_OF_CALLERS, MAY_USE_RESERVE } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { rejected } from '../../base/errors/request-failure.js';
-import { admitWrite } from './admit-write.js';
-import { CLIENT, rulesOf } from '../../testing/test-write-rules.js';
-import { permitFor } from '../../testing/test-permit.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { admitWrite } from './admit-write.ts';
+import { CLIENT, rulesOf } from '../../testing/test-write-rules.ts';
+import { permitFor } from '../../testing/test-permit.ts';
 
 function set(path: string, bytes = 1): Uint8Array {
   const writeId = { clientId: 'c'.repeat(22), requestId: 1, answeredThrough: 0 };

@@ -11,14 +11,14 @@ import {
   SHORT_PATH_BYTES_MAX,
 } from '@zkl/wire';
 import { withQuotaMark } from '@zkl/wire/internal';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { writeTooLargeMessage } from '../../options/message-sizes.js';
-import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
-import { CallerStamper, pooled } from '../../security/auth/prefix-writes-with-caller.js';
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import type { ReplicatedLimits } from '../client-limits/session-client-id-limits.js';
-import { grantedTimeoutMs, type SessionTimeouts } from './granted-session-timeout.js';
-import { admitParents } from './create-parents.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { writeTooLargeMessage } from '../../options/message-sizes.ts';
+import type { LevelGate } from '../../replica/feature-levels/level-gate.ts';
+import { CallerStamper, pooled } from '../../security/auth/prefix-writes-with-caller.ts';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import type { ReplicatedLimits } from '../client-limits/session-client-id-limits.ts';
+import { grantedTimeoutMs, type SessionTimeouts } from './granted-session-timeout.ts';
+import { admitParents } from './create-parents.ts';
 
 /** The server state and limits against which `admitWrite` checks a write. */
 export interface WriteRules {

@@ -11,8 +11,8 @@ import {
   type Command,
 } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { TestTree } from '../../testing/test-tree.js';
-import { answerCount, answerEach, answerOne, answerQuery, MULTI_READS_MAX, type SingleQuery } from './answer-query.js';
+import { TestTree } from '../../testing/test-tree.ts';
+import { answerCount, answerEach, answerOne, answerQuery, MULTI_READS_MAX, type SingleQuery } from './answer-query.ts';
 
 const NO_DATA = new Uint8Array(0);
 // A space sorts before the slash in a path, but a subtree is visited before its siblings.

@@ -18,9 +18,9 @@ import {
   type Reply,
   type SingleReply,
 } from '@zkl/wire';
-import { QUERY_NEEDS } from '../../security/auth/required-rights.js';
-import type { Permit } from '../../security/auth/permit.js';
-import { shownPath } from '../../base/errors/request-failure.js';
+import { QUERY_NEEDS } from '../../security/auth/required-rights.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import { shownPath } from '../../base/errors/request-failure.ts';
 
 /** Maximum number of reads in one multi-read request. */
 export const MULTI_READS_MAX = 1_024;

@@ -18,9 +18,9 @@ import {
   type Result,
   type TransactionCommand,
 } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { RETRY_LATER, type NotSent } from '../../base/proposal-reply.js';
-import type { LevelGate } from '../../replica/feature-levels/level-gate.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { RETRY_LATER, type NotSent } from '../../base/proposal-reply.ts';
+import type { LevelGate } from '../../replica/feature-levels/level-gate.ts';
 
 type ParentsCommand = CreateWithParentsCommand | PutCommand;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { deadlineOf } from './deadline.js';
+import { deadlineOf } from './deadline.ts';
 
 it.each([
   ['a tenth of a second', 100, 80],

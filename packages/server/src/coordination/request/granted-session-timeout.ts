@@ -1,5 +1,5 @@
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import type { ReplicatedLimits } from '../client-limits/session-client-id-limits.js';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import type { ReplicatedLimits } from '../client-limits/session-client-id-limits.ts';
 
 /** The range of session timeouts that this server grants. */
 export interface SessionTimeouts {

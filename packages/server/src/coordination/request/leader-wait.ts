@@ -1,5 +1,5 @@
-import type { ClusterView } from '../../replica/cluster-view.js';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
 
 /**
  * Retry interval while this server sees no leader change. Other servers may already have a leader.

@@ -1,11 +1,11 @@
 import { CommandReader, encodeCommand, type Command } from '@zkl/wire';
 import { LEVEL_OF_KEPT_QUOTAS, withQuotaMark } from '@zkl/wire/internal';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { CLIENT, rulesOf } from '../../testing/test-write-rules.js';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { TestStream } from '../../testing/test-stream.js';
-import { admitWrite } from './admit-write.js';
+import { CLIENT, rulesOf } from '../../testing/test-write-rules.ts';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { TestStream } from '../../testing/test-stream.ts';
+import { admitWrite } from './admit-write.ts';
 
 const writeId = { clientId: 'c'.repeat(22), requestId: 1, answeredThrough: 0 };
 const DELETE = { kind: 'delete', path: '/q', expectedVersion: -1 } as const;

@@ -1,6 +1,6 @@
 import { LEVEL_OF_KEPT_QUOTAS, withoutQuotaMark } from '@zkl/wire/internal';
-import type { ClusterView } from '../../replica/cluster-view.js';
-import type { WriteRules } from './admit-write.js';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import type { WriteRules } from './admit-write.ts';
 
 /**
  * Returns the bytes to send to the leader for an admitted write, or undefined if it must wait.

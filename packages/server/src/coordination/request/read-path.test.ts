@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import type { GiveUp } from './deadline.js';
-import { noLeader } from './leader-wait.js';
-import { awaitRead } from './read-path.js';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import type { GiveUp } from './deadline.ts';
+import { noLeader } from './leader-wait.ts';
+import { awaitRead } from './read-path.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

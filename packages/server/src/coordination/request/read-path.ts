@@ -1,12 +1,12 @@
 import type { RefusalReason, Zxid } from '@zkl/consensus';
 import type { ReadSteps } from '@zkl/state-machine';
-import type { ClusterView } from '../../replica/cluster-view.js';
-import { LOADING } from '../../base/errors/snapshot-still-loading.js';
-import type { RollbackDetector } from '../rollback/rollback-detector.js';
-import type { GiveUp } from './deadline.js';
-import { readTimedOut, rejected, type Failure } from '../../base/errors/request-failure.js';
-import { LeaderWait, noData, noLeader, type QuorumCheck } from './leader-wait.js';
-import type { ReadSlices } from './read-time-slices.js';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import { LOADING } from '../../base/errors/snapshot-still-loading.ts';
+import type { RollbackDetector } from '../rollback/rollback-detector.ts';
+import type { GiveUp } from './deadline.ts';
+import { readTimedOut, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { LeaderWait, noData, noLeader, type QuorumCheck } from './leader-wait.ts';
+import type { ReadSlices } from './read-time-slices.ts';
 
 /** The server components that a read needs in order to wait for sufficiently recent state. */
 export interface ReadPathDependencies {

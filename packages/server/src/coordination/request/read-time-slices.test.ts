@@ -1,6 +1,6 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { ReadSlices } from './read-time-slices.js';
+import { ReadSlices } from './read-time-slices.ts';
 
 function spentSlices() {
   const slices = new ReadSlices();

@@ -1,11 +1,11 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, type Command, type Result } from '@zkl/wire';
 import { expect, it, vi } from 'vitest';
-import { outcomeUnknown } from '../../base/errors/request-failure.js';
-import { testOwners } from '../../testing/test-owners.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { ReplicatedLimits } from '../client-limits/session-client-id-limits.js';
-import { WriteCompletion } from './write-completion.js';
+import { outcomeUnknown } from '../../base/errors/request-failure.ts';
+import { testOwners } from '../../testing/test-owners.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { ReplicatedLimits } from '../client-limits/session-client-id-limits.ts';
+import { WriteCompletion } from './write-completion.ts';
 
 const zxid = { epoch: 1, counter: 1 };
 const DELETE: Command = { kind: 'delete', path: '/a', expectedVersion: -1 };

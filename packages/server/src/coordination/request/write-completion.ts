@@ -8,11 +8,11 @@ import {
   type ErrorCode,
   type Result,
 } from '@zkl/wire';
-import type { Failure } from '../../base/errors/request-failure.js';
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import type { ReplicatedLimits } from '../client-limits/session-client-id-limits.js';
-import { resultOfParents } from './create-parents.js';
-import type { WriteReply } from './write-path.js';
+import type { Failure } from '../../base/errors/request-failure.ts';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import type { ReplicatedLimits } from '../client-limits/session-client-id-limits.ts';
+import { resultOfParents } from './create-parents.ts';
+import type { WriteReply } from './write-path.ts';
 
 const QUOTA_NEEDS_ADMIN =
   'Deleting a znode that has a quota needs admin at the deleted path, so nothing was deleted. Delete the children of that znode instead.';

@@ -2,11 +2,11 @@
 import type { RefusalReason, Status, Zxid } from '@zkl/consensus';
 import { encodeResult, type Result } from '@zkl/state-machine';
 import { describe, expect, it } from 'vitest';
-import type { ForwardReply } from '../../peer/messages/forward-reply.js';
-import { ClusterView } from '../../replica/cluster-view.js';
-import type { ProposalReply } from '../../base/proposal-reply.js';
-import { submitWrite, type WritePathDependencies, type WriteReply } from './write-path.js';
-import { WriteWindow } from './write-window.js';
+import type { ForwardReply } from '../../peer/messages/forward-reply.ts';
+import { ClusterView } from '../../replica/cluster-view.ts';
+import type { ProposalReply } from '../../base/proposal-reply.ts';
+import { submitWrite, type WritePathDependencies, type WriteReply } from './write-path.ts';
+import { WriteWindow } from './write-window.ts';
 
 const RESULT: Result = { kind: 'deleted', zxid: { epoch: 1, counter: 7 } };
 const LEADING: Status = { role: 'leading', serving: true, epoch: 1, leader: 1 };

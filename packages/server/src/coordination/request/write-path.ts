@@ -1,13 +1,13 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import { decodeResult, type Result } from '@zkl/state-machine';
-import type { ForwardReply } from '../../peer/messages/forward-reply.js';
-import type { ClusterView } from '../../replica/cluster-view.js';
-import type { GiveUp } from './deadline.js';
-import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.js';
-import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
-import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.js';
-import { afterRefusal, leaderForWrites, Backoff } from './write-retry.js';
-import { WriteSender, type WriteWindow } from './write-window.js';
+import type { ForwardReply } from '../../peer/messages/forward-reply.ts';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import type { GiveUp } from './deadline.ts';
+import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.ts';
+import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.ts';
+import { afterRefusal, leaderForWrites, Backoff } from './write-retry.ts';
+import { WriteSender, type WriteWindow } from './write-window.ts';
 
 /** The server components that carry a unary write to the leader. */
 export interface WritePathDependencies {

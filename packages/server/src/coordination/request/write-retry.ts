@@ -1,7 +1,7 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ErrorCode } from '@zkl/wire';
-import type { ClusterView } from '../../replica/cluster-view.js';
-import type { ProposalRefusal } from '../../base/proposal-reply.js';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import type { ProposalRefusal } from '../../base/proposal-reply.ts';
 
 /**
  * Returns where to send a write: the leader's id, 0 if this server leads, or undefined for nowhere.

@@ -1,6 +1,6 @@
 import { encodeCommand, KIND_GUARDED } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { WriteSender, WriteWindow } from './write-window.js';
+import { WriteSender, WriteWindow } from './write-window.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] }));
 afterEach(() => void vi.useRealTimers());

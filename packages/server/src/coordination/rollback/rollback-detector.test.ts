@@ -1,7 +1,7 @@
 import { compareZxid, ZXID_ZERO, type RefusalReason, type Zxid } from '@zkl/consensus';
 import { afterEach, expect, it, vi } from 'vitest';
-import { ClusterView } from '../../replica/cluster-view.js';
-import { RollbackDetector } from './rollback-detector.js';
+import { ClusterView } from '../../replica/cluster-view.ts';
+import { RollbackDetector } from './rollback-detector.ts';
 
 const UUID = new Uint8Array(16).fill(1);
 const at = (epoch: number, counter: number): Zxid => ({ epoch, counter });

@@ -10,10 +10,10 @@
  */
 import { compareZxid, formatZxid, maxZxid, ZXID_ZERO, type RefusalReason, type Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import type { Logger } from '../../base/logging/logger.js';
-import type { ClusterView } from '../../replica/cluster-view.js';
-import { EpochGaps } from './epoch-gaps.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import { EpochGaps } from './epoch-gaps.ts';
 
 /** The server components that `RollbackDetector` needs. */
 export interface RollbackDetectorDependencies {

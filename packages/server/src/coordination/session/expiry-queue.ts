@@ -1,6 +1,6 @@
 import type { Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { SessionMap } from './session-map.js';
+import { SessionMap } from './session-map.ts';
 
 /** What the leader needs to propose the expiry of sessions. */
 export interface ExpiryQueueDependencies {

@@ -1,11 +1,11 @@
 import type { NodeStatus } from '@zkl/consensus';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { until } from '../../testing/peer-cluster.js';
-import { TOUCHES_MAX, type TouchResponse } from '../../peer/messages/touch-codec.js';
-import type { TouchReply } from '../../peer/session/session-heartbeat-exchange.js';
-import { ClusterView } from '../../replica/cluster-view.js';
-import type { SessionTouch } from '../../peer/messages/touch-codec.js';
-import { SessionToucher, touchBatchDelayMs } from './heartbeat-forwarder.js';
+import { until } from '../../testing/peer-cluster.ts';
+import { TOUCHES_MAX, type TouchResponse } from '../../peer/messages/touch-codec.ts';
+import type { TouchReply } from '../../peer/session/session-heartbeat-exchange.ts';
+import { ClusterView } from '../../replica/cluster-view.ts';
+import type { SessionTouch } from '../../peer/messages/touch-codec.ts';
+import { SessionToucher, touchBatchDelayMs } from './heartbeat-forwarder.ts';
 
 type Status = Pick<NodeStatus, 'role' | 'serving' | 'epoch' | 'leader'>;
 

@@ -4,9 +4,9 @@ import {
   type SessionTouch,
   type TouchResponse,
   type TouchRefusal,
-} from '../../peer/messages/touch-codec.js';
-import type { TouchReply } from '../../peer/session/session-heartbeat-exchange.js';
-import type { ClusterView } from '../../replica/cluster-view.js';
+} from '../../peer/messages/touch-codec.ts';
+import type { TouchReply } from '../../peer/session/session-heartbeat-exchange.ts';
+import type { ClusterView } from '../../replica/cluster-view.ts';
 
 /** The outcome of a session heartbeat: `alive` if the leader confirmed it, otherwise the reason. */
 export type TouchOutcome = 'alive' | Exclude<TouchRefusal, 'retry'> | 'overloaded';

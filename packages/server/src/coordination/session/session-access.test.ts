@@ -1,12 +1,12 @@
 import { expect, it, vi } from 'vitest';
-import { rejected } from '../../base/errors/request-failure.js';
+import { rejected } from '../../base/errors/request-failure.ts';
 import {
   awaitedBy,
   secretHashOf,
   SessionAccess,
   type SessionAccessDependencies,
   type SessionCredentials,
-} from './session-access.js';
+} from './session-access.ts';
 
 const OWN: SessionCredentials = {
   session: { epoch: 1, counter: 7 },

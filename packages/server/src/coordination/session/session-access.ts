@@ -1,10 +1,10 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { maxZxid, type Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { Permit } from '../../security/auth/permit.js';
-import type { RollbackDetector, SeenZxid } from '../rollback/rollback-detector.js';
-import type { GiveUp } from '../request/deadline.js';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { RollbackDetector, SeenZxid } from '../rollback/rollback-detector.ts';
+import type { GiveUp } from '../request/deadline.ts';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
 
 /** A session id, and the secret that proves the client's right to use the session. */
 export interface SessionCredentials extends SeenZxid {

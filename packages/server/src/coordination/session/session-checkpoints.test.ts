@@ -1,6 +1,6 @@
 import type { SessionCheckpoint } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { SessionExpirer } from './session-expirer.js';
+import { SessionExpirer } from './session-expirer.ts';
 
 const TIMEOUT_MS = 10_000;
 const session = { epoch: 1, counter: 1 };

@@ -1,8 +1,8 @@
 import type { Zxid } from '@zkl/consensus';
 import type { SessionCheckpoint } from '@zkl/wire';
-import { DeadlineWheel, type Due } from './deadline-wheel.js';
-import { SessionMap } from './session-map.js';
-import { TRACKER_TICK_MS, type SessionIdle, type SessionTracker } from './session-tracker.js';
+import { DeadlineWheel, type Due } from './deadline-wheel.ts';
+import { SessionMap } from './session-map.ts';
+import { TRACKER_TICK_MS, type SessionIdle, type SessionTracker } from './session-tracker.ts';
 
 /** Access to the checkpoints in the log. */
 export interface CheckpointLog {

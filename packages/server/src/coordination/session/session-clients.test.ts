@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { CLIENT as OPENER } from '../../testing/test-write-rules.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { SessionClients } from './session-clients.js';
+import { CLIENT as OPENER } from '../../testing/test-write-rules.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { SessionClients } from './session-clients.ts';
 
 const CLIENT = { name: '', caller: '', address: '', protocol: 'zkl', attachment: 1 };
 const session = (counter: number) => ({ epoch: 1, counter });

@@ -1,6 +1,6 @@
 import type { Zxid } from '@zkl/consensus';
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import { SessionMap } from './session-map.js';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import { SessionMap } from './session-map.ts';
 
 /** The client of a session's stream: `SessionClient` in the proto. */
 export interface SessionClient {

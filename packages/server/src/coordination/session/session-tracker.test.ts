@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { TRACKER_TICK_MS, SessionTracker } from './session-tracker.js';
+import { TRACKER_TICK_MS, SessionTracker } from './session-tracker.ts';
 
 const id = (counter: number): { epoch: number; counter: number } => ({ epoch: 1, counter });
 const nobody = (): void => undefined;

@@ -2,10 +2,10 @@ import type { Zxid } from '@zkl/consensus';
 import { ChangeView } from '@zkl/state-machine';
 import { encodeCommand, type Command, type Result } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { ProposalGate } from '../leader/proposal-gate.js';
-import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.js';
-import { TestTree, turns } from '../../testing/test-tree.js';
-import { SessionEndings } from './stepwise-session-close.js';
+import { ProposalGate } from '../leader/proposal-gate.ts';
+import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.ts';
+import { TestTree, turns } from '../../testing/test-tree.ts';
+import { SessionEndings } from './stepwise-session-close.ts';
 
 /** A log that is there from leader to leader, and applies what it takes in later turns. */
 class Leaders {

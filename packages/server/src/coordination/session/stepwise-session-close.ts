@@ -1,8 +1,8 @@
 import type { Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, type NodeRef } from '@zkl/wire';
-import type { ProposalReply } from '../../base/proposal-reply.js';
-import { SessionMap } from './session-map.js';
+import type { ProposalReply } from '../../base/proposal-reply.ts';
+import { SessionMap } from './session-map.ts';
 
 export type Propose = (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { PingGate } from './defer-heartbeats.js';
+import { PingGate } from './defer-heartbeats.ts';
 
 let passed: number[];
 let gate: PingGate;

@@ -1,5 +1,5 @@
-import type { SessionStreamDependencies } from './stream-dependencies.js';
-import type { StreamOutput } from './stream-output.js';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
+import type { StreamOutput } from './stream-output.ts';
 
 type View = SessionStreamDependencies['view'];
 

@@ -1,6 +1,6 @@
 import * as w from '@zkl/wire';
 import { COMMAND_KINDS } from '@zkl/wire/internal';
-import { DurationHistogram } from '../../base/duration-histogram.js';
+import { DurationHistogram } from '../../base/duration-histogram.ts';
 
 /**
  * All operation kinds share one index range: write commands, then queries, then other operations.

@@ -1,9 +1,9 @@
 import { appendWrite, ByteWriter } from '@zkl/wire';
 import { expect, it, vi } from 'vitest';
-import { CLIENT, rulesOf } from '../../testing/test-write-rules.js';
-import { OperationParser, type ParserStream } from './operation-parser.js';
-import type { SessionStreamDependencies } from './stream-dependencies.js';
-import type { StreamWrite } from './stream-write.js';
+import { CLIENT, rulesOf } from '../../testing/test-write-rules.ts';
+import { OperationParser, type ParserStream } from './operation-parser.ts';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
+import type { StreamWrite } from './stream-write.ts';
 
 // The pipeline resends a write with an id to the next leader. One without would be applied twice.
 it.each([

@@ -8,23 +8,23 @@ import {
   KIND_MASK,
   OperationReader,
 } from '@zkl/wire';
-import { rejected } from '../../base/errors/request-failure.js';
-import { CallerStamper } from '../../security/auth/prefix-writes-with-caller.js';
-import { CLASS_NEEDS } from '../../security/auth/required-rights.js';
-import type { Permit } from '../../security/auth/permit.js';
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import { admitWrite, type CheckWrite } from '../request/admit-write.js';
-import { WriteCompletion } from '../request/write-completion.js';
-import { commandFailure } from './check-write.js';
-import { countedKind } from './operation-counts.js';
-import type { OperationQueue } from './operation-queue.js';
-import type { StreamAttachment } from './stream-attachment.js';
-import type { StreamBarriers } from './stream-read-barriers.js';
-import type { SessionStreamDependencies } from './stream-dependencies.js';
-import type { StreamOperation } from './stream-operation.js';
-import type { StreamOutput, StreamPort } from './stream-output.js';
-import { StreamWrite, type OperationsTicket } from './stream-write.js';
-import type { WritePipeline } from './write-pipeline.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { CallerStamper } from '../../security/auth/prefix-writes-with-caller.ts';
+import { CLASS_NEEDS } from '../../security/auth/required-rights.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import { admitWrite, type CheckWrite } from '../request/admit-write.ts';
+import { WriteCompletion } from '../request/write-completion.ts';
+import { commandFailure } from './check-write.ts';
+import { countedKind } from './operation-counts.ts';
+import type { OperationQueue } from './operation-queue.ts';
+import type { StreamAttachment } from './stream-attachment.ts';
+import type { StreamBarriers } from './stream-read-barriers.ts';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
+import type { StreamOperation } from './stream-operation.ts';
+import type { StreamOutput, StreamPort } from './stream-output.ts';
+import { StreamWrite, type OperationsTicket } from './stream-write.ts';
+import type { WritePipeline } from './write-pipeline.ts';
 
 /** What an `OperationParser` needs of the stream that owns it. */
 export interface ParserStream {

@@ -1,10 +1,10 @@
 import { CLASS_READ, CLASS_WATCH, type ErrorCode } from '@zkl/wire';
-import type { Failure } from '../../base/errors/request-failure.js';
-import type { Owner } from '../client-limits/per-owner-accounting.js';
-import type { SessionStreamDependencies } from './stream-dependencies.js';
-import { queuedBytes } from './stream-limits.js';
-import type { StreamOperation } from './stream-operation.js';
-import type { OperationsTicket } from './stream-write.js';
+import type { Failure } from '../../base/errors/request-failure.ts';
+import type { Owner } from '../client-limits/per-owner-accounting.ts';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
+import { queuedBytes } from './stream-limits.ts';
+import type { StreamOperation } from './stream-operation.ts';
+import type { OperationsTicket } from './stream-write.ts';
 
 type Dependencies = Pick<SessionStreamDependencies, 'admission' | 'counts' | 'streamLimits'>;
 

@@ -14,15 +14,15 @@ import {
   type Reply,
   type Result,
 } from '@zkl/wire';
-import type { Permit } from '../../security/auth/permit.js';
-import { answerQuery, refusedReply } from '../request/answer-query.js';
-import type { StreamBarriers } from './stream-read-barriers.js';
-import type { SessionStreamDependencies } from './stream-dependencies.js';
-import type { StreamOperation } from './stream-operation.js';
-import type { StreamOutput } from './stream-output.js';
-import type { StreamWatches } from './stream-watches.js';
-import type { StreamWrite } from './stream-write.js';
-import type { Owner } from '../client-limits/per-owner-accounting.js';
+import type { Permit } from '../../security/auth/permit.ts';
+import { answerQuery, refusedReply } from '../request/answer-query.ts';
+import type { StreamBarriers } from './stream-read-barriers.ts';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
+import type { StreamOperation } from './stream-operation.ts';
+import type { StreamOutput } from './stream-output.ts';
+import type { StreamWatches } from './stream-watches.ts';
+import type { StreamWrite } from './stream-write.ts';
+import type { Owner } from '../client-limits/per-owner-accounting.ts';
 
 /** What an `OperationReplier` needs of the stream that owns it. */
 export interface ReplierStream {

@@ -1,9 +1,9 @@
 // Tests the order and the limits of a stream's output while it is buffered.
 import { expect, it, onTestFinished } from 'vitest';
-import { decodeBatch, TestTree, turns } from '../../testing/test-tree.js';
-import { DeliveryQueue, type DeliveryLimits } from '../watch/delivery-queue.js';
-import { STREAM_LIMITS } from './stream-limits.js';
-import { StreamOutput, type StreamPort, type StreamStep } from './stream-output.js';
+import { decodeBatch, TestTree, turns } from '../../testing/test-tree.ts';
+import { DeliveryQueue, type DeliveryLimits } from '../watch/delivery-queue.ts';
+import { STREAM_LIMITS } from './stream-limits.ts';
+import { StreamOutput, type StreamPort, type StreamStep } from './stream-output.ts';
 
 /** An output with watch 1 on `/a` and watch 2 on `/b`. */
 function start(limits: Partial<DeliveryLimits> = {}, eventBytesMax = STREAM_LIMITS.eventBytesMax) {

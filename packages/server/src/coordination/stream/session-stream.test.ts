@@ -10,11 +10,11 @@ import {
   type WatchOptions,
 } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { rejected } from '../../base/errors/request-failure.js';
-import { TestCoordination, type TestSettings } from '../../testing/test-coordination.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { TestStream } from '../../testing/test-stream.js';
-import { STREAM_LIMITS, type StreamLimits } from './stream-limits.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { TestCoordination, type TestSettings } from '../../testing/test-coordination.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { TestStream } from '../../testing/test-stream.ts';
+import { STREAM_LIMITS, type StreamLimits } from './stream-limits.ts';
 
 let server: TestCoordination;
 let client: TestStream;

@@ -1,8 +1,8 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { rejected } from '../../base/errors/request-failure.js';
-import type { AccessVerdict } from '../session/session-access.js';
-import { StreamAttachment, type AttachmentDependencies } from './stream-attachment.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import type { AccessVerdict } from '../session/session-access.ts';
+import { StreamAttachment, type AttachmentDependencies } from './stream-attachment.ts';
 
 it('a session does not end with the connection of somebody who does not know its secret', () => {
   const verdicts: ((verdict: AccessVerdict) => void)[] = [];

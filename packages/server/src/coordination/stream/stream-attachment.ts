@@ -1,14 +1,14 @@
 import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import type { Permit } from '../../security/auth/permit.js';
-import type { RollbackDetector } from '../rollback/rollback-detector.js';
-import type { AccessVerdict, SessionAccess, SessionCredentials } from '../session/session-access.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import type { Permit } from '../../security/auth/permit.ts';
+import type { RollbackDetector } from '../rollback/rollback-detector.ts';
+import type { AccessVerdict, SessionAccess, SessionCredentials } from '../session/session-access.ts';
 import {
   TOUCH_OVERLAP_MS,
   touchBatchDelayMs,
   type SessionToucher,
   type TouchOutcome,
-} from '../session/heartbeat-forwarder.js';
+} from '../session/heartbeat-forwarder.ts';
 
 /**
  * The version of the binary encoding of stream operations and replies that this server supports.

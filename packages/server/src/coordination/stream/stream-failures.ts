@@ -1,5 +1,5 @@
 // The reasons for which a `SessionStream` closes itself that need a message of their own.
-import { rejected } from '../../base/errors/request-failure.js';
+import { rejected } from '../../base/errors/request-failure.ts';
 
 export const CALLER_CHANGED = rejected('CONNECTION_LOSS', {
   message: "The client's authenticated identity has changed, so the server closed the stream. Reconnect to continue.",

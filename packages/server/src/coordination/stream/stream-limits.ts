@@ -1,5 +1,5 @@
 import { OperationReader } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
 
 /**
  * Buffer limits of one client stream. A single message, reply or event batch is always accepted,

@@ -1,9 +1,9 @@
 import { appendReply, decodeResult, type Result, type TurnReply } from '@zkl/wire';
-import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import type { TurnWaiter } from '../lock-queue/lock-queues.js';
-import type { SessionStreamDependencies } from './stream-dependencies.js';
-import type { StreamOutput } from './stream-output.js';
+import { NEEDS } from '../../security/auth/required-rights.ts';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import type { TurnWaiter } from '../lock-queue/lock-queues.ts';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
+import type { StreamOutput } from './stream-output.ts';
 
 type Dependencies = Pick<SessionStreamDependencies, 'queues' | 'state'>;
 

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '@zkl/wire';
-import type { OperationsTicket, StreamWrite } from './stream-write.js';
+import type { OperationsTicket, StreamWrite } from './stream-write.ts';
 
 /** An operation that waits for its reply in a stream's queue. `counted` is its metrics index. */
 export type StreamOperation =

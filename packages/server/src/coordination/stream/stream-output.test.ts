@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { DeliveryQueue } from '../watch/delivery-queue.js';
-import { STREAM_LIMITS } from './stream-limits.js';
-import { StreamOutput, type StreamOutputEvents, type StreamPort } from './stream-output.js';
+import { DeliveryQueue } from '../watch/delivery-queue.ts';
+import { STREAM_LIMITS } from './stream-limits.ts';
+import { StreamOutput, type StreamOutputEvents, type StreamPort } from './stream-output.ts';
 
 const outputOf = (step: () => void): StreamOutput =>
   new StreamOutput({ step } as unknown as StreamPort, STREAM_LIMITS, new DeliveryQueue(), {} as StreamOutputEvents);

@@ -1,6 +1,6 @@
 import type { RefusalReason } from '@zkl/consensus';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { StreamBarriers } from './stream-read-barriers.js';
+import { StreamBarriers } from './stream-read-barriers.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,4 +1,4 @@
-import type { SessionStreamDependencies } from './stream-dependencies.js';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
 
 /** Delay before a failed read barrier is retried, unless the leader changes first. */
 const RETRY_MS = 20;

@@ -2,10 +2,10 @@
 import type { Zxid } from '@zkl/consensus';
 import { encodeCommand, type TransactionOperation } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { rejected } from '../../base/errors/request-failure.js';
-import { TestCoordination } from '../../testing/test-coordination.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { TestStream } from '../../testing/test-stream.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import { TestCoordination } from '../../testing/test-coordination.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { TestStream } from '../../testing/test-stream.ts';
 
 let server: TestCoordination;
 let client: TestStream;

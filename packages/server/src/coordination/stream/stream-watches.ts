@@ -1,15 +1,15 @@
 import { CLASS_PROGRESS, CLASS_WATCH, type OperationReader, type Reply, type Result } from '@zkl/wire';
-import { rejected } from '../../base/errors/request-failure.js';
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import { refusedReply } from '../request/answer-query.js';
-import { openWatch } from '../watch/open-watch.js';
-import type { Watcher } from '../watch/watcher.js';
-import type { OperationQueue } from './operation-queue.js';
-import type { SessionStreamDependencies } from './stream-dependencies.js';
-import type { StreamOperation } from './stream-operation.js';
-import type { StreamOutput } from './stream-output.js';
-import { StreamLockWaiters } from './stream-lock-waiters.js';
-import { watchStartOf } from './watch-operation.js';
+import { rejected } from '../../base/errors/request-failure.ts';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import { refusedReply } from '../request/answer-query.ts';
+import { openWatch } from '../watch/open-watch.ts';
+import type { Watcher } from '../watch/watcher.ts';
+import type { OperationQueue } from './operation-queue.ts';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
+import type { StreamOperation } from './stream-operation.ts';
+import type { StreamOutput } from './stream-output.ts';
+import { StreamLockWaiters } from './stream-lock-waiters.ts';
+import { watchStartOf } from './watch-operation.ts';
 
 type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'queues' | 'state' | 'slices' | 'view' | 'limits'>;
 

@@ -1,9 +1,9 @@
 import { asCaller, ResultEncoder, type Result } from '@zkl/wire';
 import { expect, it, vi } from 'vitest';
-import { OperationReplier, type ReplierStream } from './operation-replier.js';
-import type { SessionStreamDependencies } from './stream-dependencies.js';
-import { StreamWrite } from './stream-write.js';
-import { testOwners } from '../../testing/test-owners.js';
+import { OperationReplier, type ReplierStream } from './operation-replier.ts';
+import type { SessionStreamDependencies } from './stream-dependencies.ts';
+import { StreamWrite } from './stream-write.ts';
+import { testOwners } from '../../testing/test-owners.ts';
 
 it('knows when an id went to another caller between two attempts of a write', () => {
   const forgotten: Result = { kind: 'error', code: 'CLIENT_FORGOTTEN', zxid: { epoch: 2, counter: 1 }, path: '/' };

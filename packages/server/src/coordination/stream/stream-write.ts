@@ -1,7 +1,7 @@
 import type { Zxid } from '@zkl/consensus';
 import { decodeResult, KIND_AS, type ErrorCode, type Result } from '@zkl/wire';
-import type { Owner } from '../client-limits/per-owner-accounting.js';
-import type { WriteCompletion } from '../request/write-completion.js';
+import type { Owner } from '../client-limits/per-owner-accounting.ts';
+import type { WriteCompletion } from '../request/write-completion.ts';
 
 /**
  * Tracks one client message for flow control. Its `bytes` count against the limits until `left`,

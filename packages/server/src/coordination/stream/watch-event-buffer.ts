@@ -1,5 +1,5 @@
-import type { DeliveryQueue } from '../watch/delivery-queue.js';
-import type { EncodedBatch, EventBatch, EventRun } from '../watch/shared-events.js';
+import type { DeliveryQueue } from '../watch/delivery-queue.ts';
+import type { EncodedBatch, EventBatch, EventRun } from '../watch/shared-events.ts';
 
 /** Consecutive watch messages (events, progress, snapshot part or error) for the same watches. */
 export interface StepEvents {

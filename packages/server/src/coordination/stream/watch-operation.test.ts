@@ -1,7 +1,7 @@
 import { appendOperation, ByteWriter, OperationReader } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { TYPE_BITS } from '../watch/watch-spec.js';
-import { watchStartOf } from './watch-operation.js';
+import { TYPE_BITS } from '../watch/watch-spec.ts';
+import { watchStartOf } from './watch-operation.ts';
 
 it.each([
   { scope: 'node', withData: true, withStat: false, withPrevious: false },

@@ -10,8 +10,8 @@ import {
   isValidPath,
   type OperationReader,
 } from '@zkl/wire';
-import { PROGRESS_INTERVAL_MS } from '../watch/progress-interval.js';
-import type { WatchStart } from '../watch/watch-hub.js';
+import { PROGRESS_INTERVAL_MS } from '../watch/progress-interval.ts';
+import type { WatchStart } from '../watch/watch-hub.ts';
 
 /**
  * Decodes the watch request at the reader's current position. Returns undefined if its path or its

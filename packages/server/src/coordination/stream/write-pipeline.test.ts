@@ -1,14 +1,14 @@
 import type { NodeStatus } from '@zkl/consensus';
 import { encodeResult, ZXID_ZERO, type Result, type Stat } from '@zkl/wire';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { ForwardReply } from '../../peer/messages/forward-reply.js';
-import { until } from '../../testing/peer-cluster.js';
-import { ClusterView } from '../../replica/cluster-view.js';
-import type { ProposalReply } from '../../base/proposal-reply.js';
-import { WriteWindow } from '../request/write-window.js';
-import { StreamWrite } from './stream-write.js';
-import { WritePipeline } from './write-pipeline.js';
-import { testOwners } from '../../testing/test-owners.js';
+import type { ForwardReply } from '../../peer/messages/forward-reply.ts';
+import { until } from '../../testing/peer-cluster.ts';
+import { ClusterView } from '../../replica/cluster-view.ts';
+import type { ProposalReply } from '../../base/proposal-reply.ts';
+import { WriteWindow } from '../request/write-window.ts';
+import { StreamWrite } from './stream-write.ts';
+import { WritePipeline } from './write-pipeline.ts';
+import { testOwners } from '../../testing/test-owners.ts';
 
 const pipelines: WritePipeline[] = [];
 afterEach(() => {

@@ -1,11 +1,11 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import { decodeResult, zxidOfSetResult, type ErrorCode, type Result } from '@zkl/wire';
-import type { ForwardReply } from '../../peer/messages/forward-reply.js';
-import type { ClusterView } from '../../replica/cluster-view.js';
-import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.js';
-import { afterRefusal, leaderForWrites, Backoff, type AfterRefusal } from '../request/write-retry.js';
-import { WriteSender, type WriteWindow } from '../request/write-window.js';
-import type { StreamWrite } from './stream-write.js';
+import type { ForwardReply } from '../../peer/messages/forward-reply.ts';
+import type { ClusterView } from '../../replica/cluster-view.ts';
+import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.ts';
+import { afterRefusal, leaderForWrites, Backoff, type AfterRefusal } from '../request/write-retry.ts';
+import { WriteSender, type WriteWindow } from '../request/write-window.ts';
+import type { StreamWrite } from './stream-write.ts';
 
 /** The server components that carry a stream's writes to the leader. */
 export interface WritePipelineDependencies {

@@ -1,8 +1,8 @@
-import type { ChangeSource } from './change-source.js';
-import { ChangeDispatcher, type ChangeDispatcherEvents } from './change-dispatcher.js';
-import type { DeliveryQueue } from './delivery-queue.js';
-import type { HistoryIndex } from './history-index.js';
-import type { Watcher } from './watcher.js';
+import type { ChangeSource } from './change-source.ts';
+import { ChangeDispatcher, type ChangeDispatcherEvents } from './change-dispatcher.ts';
+import type { DeliveryQueue } from './delivery-queue.ts';
+import type { HistoryIndex } from './history-index.ts';
+import type { Watcher } from './watcher.ts';
 
 /** How many watches are returned to live delivery between checks of the time budget. */
 const STEP = 64;

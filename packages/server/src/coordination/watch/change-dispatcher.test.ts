@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { RecordingSink, TestTree } from '../../testing/test-tree.js';
-import { ChangeDispatcher } from './change-dispatcher.js';
-import { DeliveryQueue } from './delivery-queue.js';
+import { RecordingSink, TestTree } from '../../testing/test-tree.ts';
+import { ChangeDispatcher } from './change-dispatcher.ts';
+import { DeliveryQueue } from './delivery-queue.ts';
 
 it('leaves a full watch at the start of a zxid, although a scan has skipped the changes around it', () => {
   const tree = new TestTree();

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { DeliveryQueue } from './delivery-queue.js';
+import { DeliveryQueue } from './delivery-queue.ts';
 
 it('shows the wait of the first client before each turn serves it', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });

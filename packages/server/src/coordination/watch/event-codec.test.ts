@@ -3,10 +3,10 @@ import { ChangeType, WatchBatchSchema } from '@zkl/protocol';
 import { ByteWriter } from '@zkl/wire';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { zxidToBigint } from '../../base/zxid-codec.js';
-import { writeBatchZxid, writeEvent } from './event-codec.js';
-import { statToProto } from './stat-codec.js';
-import { FLAG_DATA, FLAG_PREVIOUS, FLAG_STAT } from './watch-spec.js';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
+import { writeBatchZxid, writeEvent } from './event-codec.ts';
+import { statToProto } from './stat-codec.ts';
+import { FLAG_DATA, FLAG_PREVIOUS, FLAG_STAT } from './watch-spec.ts';
 
 const TYPES = { created: ChangeType.CREATED, set: ChangeType.SET, deleted: ChangeType.DELETED };
 

@@ -5,7 +5,7 @@ import type { Zxid } from '@zkl/consensus';
 import { ChangeType as ProtoChangeType } from '@zkl/protocol';
 import type { ChangeView, Stat } from '@zkl/state-machine';
 import type { ByteWriter, ChangeType } from '@zkl/wire';
-import { FLAG_DATA, FLAG_PREVIOUS, FLAG_STAT } from './watch-spec.js';
+import { FLAG_DATA, FLAG_PREVIOUS, FLAG_STAT } from './watch-spec.ts';
 
 const TYPES: Readonly<Record<ChangeType, ProtoChangeType>> = {
   created: ProtoChangeType.CREATED,

@@ -1,7 +1,7 @@
 // The hashes under which `HistoryIndex` stores a change and looks up a watch. If a change matches a
 // watch, they have a key in common. The reverse does not hold.
 import { nameHashStep, type WatchScope, type ChangeType } from '@zkl/wire';
-import { TYPE_BITS, type WatchSpec } from './watch-spec.js';
+import { TYPE_BITS, type WatchSpec } from './watch-spec.ts';
 
 export const KEY_BITS = 22;
 

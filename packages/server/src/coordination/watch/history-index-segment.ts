@@ -1,4 +1,4 @@
-import { KEY_BITS } from './history-index-keys.js';
+import { KEY_BITS } from './history-index-keys.ts';
 
 const OFFSET_BITS = 32 - KEY_BITS;
 export const SEGMENT_CHANGES_MAX = 1 << OFFSET_BITS;

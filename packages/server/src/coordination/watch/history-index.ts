@@ -1,8 +1,8 @@
 import { ChangeView } from '@zkl/state-machine';
-import { addChangeKeys, watchKeys } from './history-index-keys.js';
-import type { ChangeSource } from './change-source.js';
-import { IndexSegment, SEGMENT_CHANGES_MAX } from './history-index-segment.js';
-import type { Indexed } from './path-index.js';
+import { addChangeKeys, watchKeys } from './history-index-keys.ts';
+import type { ChangeSource } from './change-source.ts';
+import { IndexSegment, SEGMENT_CHANGES_MAX } from './history-index-segment.ts';
+import type { Indexed } from './path-index.ts';
 
 /** Looking up one watch in a segment takes about as long as reading this many changes. */
 const READS_PER_LOOKUP = 2;

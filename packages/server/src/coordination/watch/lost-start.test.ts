@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { until } from '../../testing/peer-cluster.js';
-import { RecordingSink, TestTree } from '../../testing/test-tree.js';
+import { until } from '../../testing/peer-cluster.ts';
+import { RecordingSink, TestTree } from '../../testing/test-tree.ts';
 
 it('resets a watch from a zxid that the log has skipped, or skips later', async () => {
   const tree = new TestTree();

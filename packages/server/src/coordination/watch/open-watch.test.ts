@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { testOwners } from '../../testing/test-owners.js';
-import { permitFor } from '../../testing/test-permit.js';
-import { openWatch } from './open-watch.js';
-import { RecordingSink, TestTree } from '../../testing/test-tree.js';
-import type { WatchStart } from './watch-hub.js';
-import { ALL_TYPES } from './watch-spec.js';
-import type { Watcher } from './watcher.js';
+import { testOwners } from '../../testing/test-owners.ts';
+import { permitFor } from '../../testing/test-permit.ts';
+import { openWatch } from './open-watch.ts';
+import { RecordingSink, TestTree } from '../../testing/test-tree.ts';
+import type { WatchStart } from './watch-hub.ts';
+import { ALL_TYPES } from './watch-spec.ts';
+import type { Watcher } from './watcher.ts';
 
 function startOf(path: string): WatchStart {
   const spec = {

@@ -1,8 +1,8 @@
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import { NEEDS } from '../../security/auth/required-rights.js';
-import type { Client } from '../client-limits/per-owner-accounting.js';
-import type { WatchHub, WatchStart } from './watch-hub.js';
-import type { Watcher } from './watcher.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { NEEDS } from '../../security/auth/required-rights.ts';
+import type { Client } from '../client-limits/per-owner-accounting.ts';
+import type { WatchHub, WatchStart } from './watch-hub.ts';
+import type { Watcher } from './watcher.ts';
 
 /**
  * The heap that a watch takes beside its path, with a margin. 50,000 watches of distinct paths of

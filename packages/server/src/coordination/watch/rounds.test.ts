@@ -1,7 +1,7 @@
 // Tests what watches receive if the hub delivers several writes together, or one over many turns.
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { decodeBatch, RecordingSink, TestTree, turns } from '../../testing/test-tree.js';
-import { TYPE_BITS } from './watch-spec.js';
+import { decodeBatch, RecordingSink, TestTree, turns } from '../../testing/test-tree.ts';
+import { TYPE_BITS } from './watch-spec.ts';
 
 function watch(tree: TestTree, path: string, more: Parameters<TestTree['watch']>[3] = {}, sink = new RecordingSink()) {
   const watcher = tree.watch(sink, 'subtree', path, more);

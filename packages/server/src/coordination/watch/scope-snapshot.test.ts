@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ScopeSnapshot } from './scope-snapshot.js';
-import { TestTree } from '../../testing/test-tree.js';
-import { ALL_TYPES } from './watch-spec.js';
+import { ScopeSnapshot } from './scope-snapshot.ts';
+import { TestTree } from '../../testing/test-tree.ts';
+import { ALL_TYPES } from './watch-spec.ts';
 
 it('lists a parent before its child if both are recreated, the child with the same counter', () => {
   const tree = new TestTree();

@@ -1,7 +1,7 @@
 import type { Zxid } from '@zkl/consensus';
 import { ChangeView, type Stat, type ZnodeStateMachine } from '@zkl/state-machine';
-import type { ChangeSource } from './change-source.js';
-import { inScope, parentOf, type WatchSpec } from './watch-spec.js';
+import type { ChangeSource } from './change-source.ts';
+import { inScope, parentOf, type WatchSpec } from './watch-spec.ts';
 
 /** One znode in a watch's snapshot. */
 export interface SnapshotEntry {

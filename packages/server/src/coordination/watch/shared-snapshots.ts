@@ -1,6 +1,6 @@
-import type { ChangeSource } from './change-source.js';
-import { ScopeSnapshot, weigh, type GatheringState, type SnapshotState } from './scope-snapshot.js';
-import type { SharedSnapshot, SnapshotPiece, Watcher } from './watcher.js';
+import type { ChangeSource } from './change-source.ts';
+import { ScopeSnapshot, weigh, type GatheringState, type SnapshotState } from './scope-snapshot.ts';
+import type { SharedSnapshot, SnapshotPiece, Watcher } from './watcher.ts';
 
 /** Memory limits for the snapshots sent to watches, in bytes. */
 export interface SnapshotLimits {

@@ -1,8 +1,8 @@
 // Tests resets on a clock that advances with each reading, so that every step takes a time slice.
 import type { WatchScope } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { RecordingSink, TestTree, turns } from '../../testing/test-tree.js';
-import type {} from './watch-spec.js';
+import { RecordingSink, TestTree, turns } from '../../testing/test-tree.ts';
+import type {} from './watch-spec.ts';
 
 let tree: TestTree;
 

@@ -1,5 +1,5 @@
-import { snapshotKeyOf, type SharedSnapshots } from './shared-snapshots.js';
-import type { Watcher } from './watcher.js';
+import { snapshotKeyOf, type SharedSnapshots } from './shared-snapshots.ts';
+import type { Watcher } from './watcher.ts';
 
 /**
  * More watches are admitted while fewer than this many are being reset, so that one watch on a

@@ -1,6 +1,6 @@
 import type { Stat as ProtoStat } from '@zkl/protocol';
 import type { Stat } from '@zkl/state-machine';
-import { zxidToBigint } from '../../base/zxid-codec.js';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
 
 /**
  * Converts a znode's stat to its protobuf message. The messages of a frequent response are object

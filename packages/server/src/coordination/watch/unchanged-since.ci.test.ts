@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { RecordingSink, TestTree, turns } from '../../testing/test-tree.js';
-import { ALL_TYPES } from './watch-spec.js';
-import type { Watcher } from './watcher.js';
+import { RecordingSink, TestTree, turns } from '../../testing/test-tree.ts';
+import { ALL_TYPES } from './watch-spec.ts';
+import type { Watcher } from './watcher.ts';
 
 const zxid = (counter: number): { epoch: number; counter: number } => ({ epoch: 1, counter });
 

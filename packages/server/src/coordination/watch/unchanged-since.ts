@@ -1,7 +1,7 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import type { Stat } from '@zkl/wire';
-import type { SnapshotState } from './scope-snapshot.js';
-import { parentOf, TYPE_BITS, type WatchSpec } from './watch-spec.js';
+import type { SnapshotState } from './scope-snapshot.ts';
+import { parentOf, TYPE_BITS, type WatchSpec } from './watch-spec.ts';
 
 type Tree = Pick<SnapshotState, 'exists'>;
 

@@ -9,7 +9,7 @@ import {
   zxidOfSetResult,
   type Result,
 } from '@zkl/wire';
-import type { DeliveryQueue, WriteEvents } from './delivery-queue.js';
+import type { DeliveryQueue, WriteEvents } from './delivery-queue.ts';
 
 type Delivery = Pick<DeliveryQueue, 'limits' | 'isCongested' | 'wait' | 'eventsOf'>;
 type WhenApplied = (zxid: Zxid, done: () => void) => unknown;

@@ -1,18 +1,18 @@
 import { setMaxListeners } from 'node:events';
 import type { ServerId, SnapshotReader } from '@zkl/consensus';
-import type { MemberAddress } from '../../options/parse-member-addresses.js';
-import { dialPeer, type Dialled, type PeerAddress } from '../connection/dial.js';
-import type { FrameSocket } from '../connection/frame-socket.js';
-import type { Purpose } from '../messages/handshake-codec.js';
-import type { HandshakeInfo } from '../messages/handshake-info.js';
-import type { LocalIdentity, RemoteIdentity } from '../connection/handshake.js';
-import type { LeaderReply, MemberRequest } from '../messages/member-request.js';
-import type { KnownPeers } from '../known-peers.js';
-import { PeerError } from '../peer-error.js';
-import type { ResolvedPeerLimits } from '../peer-limits.js';
-import type { PeerSession } from '../session/peer-session.js';
-import { askLeader, serveRequest } from './request-connection.js';
-import { streamSnapshot } from '../snapshot/snapshot-sender.js';
+import type { MemberAddress } from '../../options/parse-member-addresses.ts';
+import { dialPeer, type Dialled, type PeerAddress } from '../connection/dial.ts';
+import type { FrameSocket } from '../connection/frame-socket.ts';
+import type { Purpose } from '../messages/handshake-codec.ts';
+import type { HandshakeInfo } from '../messages/handshake-info.ts';
+import type { LocalIdentity, RemoteIdentity } from '../connection/handshake.ts';
+import type { LeaderReply, MemberRequest } from '../messages/member-request.ts';
+import type { KnownPeers } from '../known-peers.ts';
+import { PeerError } from '../peer-error.ts';
+import type { ResolvedPeerLimits } from '../peer-limits.ts';
+import type { PeerSession } from '../session/peer-session.ts';
+import { askLeader, serveRequest } from './request-connection.ts';
+import { streamSnapshot } from '../snapshot/snapshot-sender.ts';
 
 /**
  * The timeout of `queryPeers` is counted in this many timer ticks. A long pause of this process

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
-import { RecordedEvents, TestCluster, until, type TestPeer } from '../../testing/peer-cluster.js';
-import { EMPTY_HANDSHAKE_HOOKS } from '../connection/empty-handshake-hooks.js';
-import type { MemberReply, MemberRequest } from '../messages/member-request.js';
+import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.ts';
+import { RecordedEvents, TestCluster, until, type TestPeer } from '../../testing/peer-cluster.ts';
+import { EMPTY_HANDSHAKE_HOOKS } from '../connection/empty-handshake-hooks.ts';
+import type { MemberReply, MemberRequest } from '../messages/member-request.ts';
 
 let cluster = new TestCluster();
 afterEach(async () => {

@@ -3,20 +3,20 @@
  * the sender may have no id yet, and the leader may be a server that the sender does not know.
  */
 
-import { formatAddress, parseAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
-import type { Dialled } from '../connection/dial.js';
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameSocket } from '../connection/frame-socket.js';
-import { expect } from '../connection/handshake.js';
-import { NO_LEADER, type LeaderReply, type MemberReply, type MemberRequest } from '../messages/member-request.js';
+import { formatAddress, parseAddress, type MemberAddress } from '../../options/parse-member-addresses.ts';
+import type { Dialled } from '../connection/dial.ts';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameSocket } from '../connection/frame-socket.ts';
+import { expect } from '../connection/handshake.ts';
+import { NO_LEADER, type LeaderReply, type MemberReply, type MemberRequest } from '../messages/member-request.ts';
 import {
   decodeMemberReply,
   decodeMemberRequest,
   encodeMemberReply,
   encodeMemberRequest,
-} from '../messages/member-request-codec.js';
-import { isMisconfiguration, PeerError, peerErrorOf } from '../peer-error.js';
+} from '../messages/member-request-codec.ts';
+import { isMisconfiguration, PeerError, peerErrorOf } from '../peer-error.ts';
 
 const REDIRECTS_MAX = 3;
 const FRAME_BYTES_MAX = 16 * 1024;

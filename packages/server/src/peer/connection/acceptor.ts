@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import type { Logger } from '../../base/logging/logger.js';
-import { HANDSHAKE_FRAME_BYTES_MAX } from '../frames/frame.js';
-import { FrameSocket } from './frame-socket.js';
-import { acceptHandshake, afterMagic, type LocalIdentity, type IncomingPeer } from './handshake.js';
-import { isMisconfiguration, isRoutine, PeerError, peerErrorOf } from '../peer-error.js';
-import type { ResolvedPeerLimits } from '../peer-limits.js';
+import type { Logger } from '../../base/logging/logger.ts';
+import { HANDSHAKE_FRAME_BYTES_MAX } from '../frames/frame.ts';
+import { FrameSocket } from './frame-socket.ts';
+import { acceptHandshake, afterMagic, type LocalIdentity, type IncomingPeer } from './handshake.ts';
+import { isMisconfiguration, isRoutine, PeerError, peerErrorOf } from '../peer-error.ts';
+import type { ResolvedPeerLimits } from '../peer-limits.ts';
 
 /**
  * Repeated refusals with the same remote host and error code are logged once per interval, and at

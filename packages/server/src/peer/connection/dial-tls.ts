@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import { connect, type SecureContext, type TLSSocket } from 'node:tls';
 import type { ServerId } from '@zkl/consensus';
-import { checkName } from '../../security/certificates/check-host-name.js';
-import { PEER_MAGIC } from '../frames/peer-magic.js';
-import type { PeerError } from '../peer-error.js';
+import { checkName } from '../../security/certificates/check-host-name.ts';
+import { PEER_MAGIC } from '../frames/peer-magic.ts';
+import type { PeerError } from '../peer-error.ts';
 
 /** The TLS settings for outgoing connections to other servers. */
 export interface PeerTls {

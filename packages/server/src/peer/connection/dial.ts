@@ -1,13 +1,13 @@
 import { connect, type LookupFunction, type Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { ServerId } from '@zkl/consensus';
-import { explainTlsError, startTls } from './dial-tls.js';
-import { HANDSHAKE_FRAME_BYTES_MAX } from '../frames/frame.js';
-import { FrameSocket } from './frame-socket.js';
-import type { Purpose } from '../messages/handshake-codec.js';
-import { describeServer, dialHandshake, type LocalIdentity, type RemoteIdentity } from './handshake.js';
-import { PeerError, peerErrorOf, type PeerErrorCode } from '../peer-error.js';
-import type { ResolvedPeerLimits } from '../peer-limits.js';
+import { explainTlsError, startTls } from './dial-tls.ts';
+import { HANDSHAKE_FRAME_BYTES_MAX } from '../frames/frame.ts';
+import { FrameSocket } from './frame-socket.ts';
+import type { Purpose } from '../messages/handshake-codec.ts';
+import { describeServer, dialHandshake, type LocalIdentity, type RemoteIdentity } from './handshake.ts';
+import { PeerError, peerErrorOf, type PeerErrorCode } from '../peer-error.ts';
+import type { ResolvedPeerLimits } from '../peer-limits.ts';
 
 /**
  * The network address of a peer. A host name is resolved again for every connection, because a

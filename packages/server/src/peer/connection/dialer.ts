@@ -1,10 +1,10 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Logger } from '../../base/logging/logger.js';
-import { formatAddress } from '../../options/parse-member-addresses.js';
-import { dialPeer, type Dialled, type PeerAddress } from './dial.js';
-import type { LocalIdentity } from './handshake.js';
-import { isMisconfiguration, isRoutine, peerErrorOf, type PeerError } from '../peer-error.js';
-import type { ResolvedPeerLimits } from '../peer-limits.js';
+import type { Logger } from '../../base/logging/logger.ts';
+import { formatAddress } from '../../options/parse-member-addresses.ts';
+import { dialPeer, type Dialled, type PeerAddress } from './dial.ts';
+import type { LocalIdentity } from './handshake.ts';
+import { isMisconfiguration, isRoutine, peerErrorOf, type PeerError } from '../peer-error.ts';
+import type { ResolvedPeerLimits } from '../peer-limits.ts';
 
 /**
  * The delay before the first reconnect attempt. It is short because a restarting peer often reopens

@@ -1,5 +1,5 @@
 import { ZXID_ZERO } from '@zkl/consensus';
-import type { HandshakeHooks } from './handshake.js';
+import type { HandshakeHooks } from './handshake.ts';
 
 /**
  * Handshake hooks for a transport without a replica, as in tools and tests. They send empty

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { FrameSocket } from './frame-socket.js';
-import { encodeMessage } from '../messages/message-codec.js';
-import type { PeerError } from '../peer-error.js';
-import { until } from '../../testing/peer-cluster.js';
+import { FrameSocket } from './frame-socket.ts';
+import { encodeMessage } from '../messages/message-codec.ts';
+import type { PeerError } from '../peer-error.ts';
+import { until } from '../../testing/peer-cluster.ts';
 
 const closers: (() => void)[] = [];
 

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { FrameReader } from '../frames/frame-reader.js';
-import { FrameWriter } from '../frames/frame-writer.js';
-import { encodeRefusal } from '../messages/handshake-codec.js';
-import { PeerError, peerErrorOf, REFUSAL_CODES, type RefusalCode } from '../peer-error.js';
+import { FrameReader } from '../frames/frame-reader.ts';
+import { FrameWriter } from '../frames/frame-writer.ts';
+import { encodeRefusal } from '../messages/handshake-codec.ts';
+import { PeerError, peerErrorOf, REFUSAL_CODES, type RefusalCode } from '../peer-error.ts';
 
 /**
  * How long a closing connection stays open, so that the peer can read the last frames, such as the

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
-import { PEER_MAGIC } from '../frames/peer-magic.js';
-import { dialPeer, type Dialled } from './dial.js';
-import { FrameCursor } from '../frames/frame-cursor.js';
-import { FrameReader } from '../frames/frame-reader.js';
+import { PEER_MAGIC } from '../frames/peer-magic.ts';
+import { dialPeer, type Dialled } from './dial.ts';
+import { FrameCursor } from '../frames/frame-cursor.ts';
+import { FrameReader } from '../frames/frame-reader.ts';
 import {
   decodeChallenge,
   decodeHello,
@@ -15,12 +15,12 @@ import {
   encodeHello,
   encodeProof,
   encodeRefusal,
-} from '../messages/handshake-codec.js';
-import { PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './handshake.js';
-import { PeerError, type PeerErrorCode } from '../peer-error.js';
-import { PEER_LIMITS } from '../peer-limits.js';
-import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
-import { RecordedEvents, TestCluster, until } from '../../testing/peer-cluster.js';
+} from '../messages/handshake-codec.ts';
+import { PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './handshake.ts';
+import { PeerError, type PeerErrorCode } from '../peer-error.ts';
+import { PEER_LIMITS } from '../peer-limits.ts';
+import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.ts';
+import { RecordedEvents, TestCluster, until } from '../../testing/peer-cluster.ts';
 
 const limits = PEER_LIMITS;
 const clusters: TestCluster[] = [];

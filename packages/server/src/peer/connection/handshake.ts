@@ -1,11 +1,11 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { ServerId } from '@zkl/consensus';
-import type { HandshakeInfo } from '../messages/handshake-info.js';
-import { PEER_MAGIC } from '../frames/peer-magic.js';
-import { decodeHandshakeInfo, encodeHandshakeInfo, type HandshakeInfoKey } from '../messages/handshake-info-codec.js';
-import { FRAME } from '../frames/frame.js';
-import { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameSocket } from './frame-socket.js';
+import type { HandshakeInfo } from '../messages/handshake-info.ts';
+import { PEER_MAGIC } from '../frames/peer-magic.ts';
+import { decodeHandshakeInfo, encodeHandshakeInfo, type HandshakeInfoKey } from '../messages/handshake-info-codec.ts';
+import { FRAME } from '../frames/frame.ts';
+import { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameSocket } from './frame-socket.ts';
 import {
   decodeChallenge,
   decodeHello,
@@ -19,9 +19,9 @@ import {
   type Hello,
   type Purpose,
   type VersionRange,
-} from '../messages/handshake-codec.js';
-import { PeerError } from '../peer-error.js';
-import type { PeerSecrets, PeerSecurity } from './peer-security.js';
+} from '../messages/handshake-codec.ts';
+import { PeerError } from '../peer-error.ts';
+import type { PeerSecrets, PeerSecurity } from './peer-security.ts';
 
 /** The peer protocol versions that this release supports. */
 export const PEER_PROTOCOL_VERSIONS: VersionRange = { min: 4, max: 5 };

@@ -1,6 +1,6 @@
 import dns from 'node:dns';
 import { afterEach, expect, it, vi } from 'vitest';
-import { memberLookup } from './member-lookup.js';
+import { memberLookup } from './member-lookup.ts';
 
 afterEach(() => void vi.useRealTimers().restoreAllMocks());
 

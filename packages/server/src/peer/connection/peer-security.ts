@@ -1,8 +1,8 @@
-import type { WatchedFiles } from '../../base/files/watched-files.js';
-import type { Logger } from '../../base/logging/logger.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import type { ServerTls } from '../../security/tls/server-tls.js';
-import type { PeerTls } from './dial-tls.js';
+import type { WatchedFiles } from '../../base/files/watched-files.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import type { ServerTls } from '../../security/tls/server-tls.ts';
+import type { PeerTls } from './dial-tls.ts';
 
 const SECRETS_MAX = 8;
 const SECRET_LENGTH = { min: 16, max: 1_024 };

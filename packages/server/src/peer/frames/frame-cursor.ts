@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import type { Zxid } from '@zkl/consensus';
-import { checkedBytes, FRAME_FIXED_BYTES } from './frame.js';
-import { PeerError } from '../peer-error.js';
+import { checkedBytes, FRAME_FIXED_BYTES } from './frame.ts';
+import { PeerError } from '../peer-error.ts';
 
 const TWO_TO_32 = 0x1_0000_0000;
 const U53_HIGH_MAX = 0x1f_ffff;

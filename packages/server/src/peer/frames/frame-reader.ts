@@ -1,5 +1,5 @@
-import { FRAME_FIXED_BYTES, FRAME_LENGTH_BYTES } from './frame.js';
-import { PeerError } from '../peer-error.js';
+import { FRAME_FIXED_BYTES, FRAME_LENGTH_BYTES } from './frame.ts';
+import { PeerError } from '../peer-error.ts';
 
 /**
  * The most memory allocated up front for an incomplete frame. The buffer grows only as the frame's

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Zxid } from '@zkl/consensus';
-import { FRAME_FIXED_BYTES, FRAME_LENGTH_BYTES } from './frame.js';
+import { FRAME_FIXED_BYTES, FRAME_LENGTH_BYTES } from './frame.ts';
 
 const SLAB_BYTES = 64 * 1024;
 /**

@@ -1,9 +1,9 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { peerV1 } from '@zkl/protocol';
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameWriter } from '../frames/frame-writer.js';
-import type { SessionTouch } from './touch-codec.js';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameWriter } from '../frames/frame-writer.ts';
+import type { SessionTouch } from './touch-codec.ts';
 
 /**
  * An infrequent message between servers that is not on the write path. It is encoded as protobuf,

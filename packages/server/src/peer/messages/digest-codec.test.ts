@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FrameCursor } from '../frames/frame-cursor.js';
-import { FrameReader } from '../frames/frame-reader.js';
-import { FrameWriter } from '../frames/frame-writer.js';
-import { decodeDigestMessage, encodeDigestMessage, type DigestMessage } from './digest-codec.js';
+import { FrameCursor } from '../frames/frame-cursor.ts';
+import { FrameReader } from '../frames/frame-reader.ts';
+import { FrameWriter } from '../frames/frame-writer.ts';
+import { decodeDigestMessage, encodeDigestMessage, type DigestMessage } from './digest-codec.ts';
 
 const u32 = fc.integer({ min: 0, max: 0xffff_ffff });
 const zxid = fc.record({ epoch: u32, counter: u32 });

@@ -1,10 +1,10 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import { create } from '@bufbuild/protobuf';
 import { peerV1 } from '@zkl/protocol';
-import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameWriter } from '../frames/frame-writer.js';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameWriter } from '../frames/frame-writer.ts';
 
 const DIGEST_BYTES = 8;
 const ZXID_BYTES = 8;

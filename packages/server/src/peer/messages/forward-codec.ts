@@ -1,8 +1,8 @@
-import type { ProposalRefusal } from '../../base/proposal-reply.js';
-import type { ForwardReply } from './forward-reply.js';
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameWriter } from '../frames/frame-writer.js';
+import type { ProposalRefusal } from '../../base/proposal-reply.ts';
+import type { ForwardReply } from './forward-reply.ts';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameWriter } from '../frames/frame-writer.ts';
 
 /** Once a frame reaches this size, further forwarded writes or replies go into a new frame. */
 const BATCH_BYTES = 1024 * 1024;

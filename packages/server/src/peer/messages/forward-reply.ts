@@ -1,4 +1,4 @@
-import type { ProposalRefusal } from '../../base/proposal-reply.js';
+import type { ProposalRefusal } from '../../base/proposal-reply.ts';
 
 /** The outcome of a write that a follower forwarded to the leader. */
 export type ForwardReply =

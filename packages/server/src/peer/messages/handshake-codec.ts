@@ -1,9 +1,9 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
-import { PEER_MAGIC } from '../frames/peer-magic.js';
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import { FrameWriter } from '../frames/frame-writer.js';
-import { PeerError, REFUSAL_CODES, type RefusalCode } from '../peer-error.js';
+import { PEER_MAGIC } from '../frames/peer-magic.ts';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import { FrameWriter } from '../frames/frame-writer.ts';
+import { PeerError, REFUSAL_CODES, type RefusalCode } from '../peer-error.ts';
 
 /** An inclusive range of peer protocol versions. */
 export interface VersionRange {

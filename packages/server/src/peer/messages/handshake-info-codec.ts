@@ -1,14 +1,14 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { peerV1 } from '@zkl/protocol';
-import type { HandshakeInfo } from './handshake-info.js';
+import type { HandshakeInfo } from './handshake-info.ts';
 import { LEVEL_PLANS } from '@zkl/wire';
-import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
-import { statePointFromMessage, statePointToMessage } from './digest-codec.js';
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import { frameOf } from './handshake-codec.js';
-import { PeerError } from '../peer-error.js';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
+import { statePointFromMessage, statePointToMessage } from './digest-codec.ts';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import { frameOf } from './handshake-codec.ts';
+import { PeerError } from '../peer-error.ts';
 
 /**
  * The size of the HMAC at the start of a handshake info frame; the protobuf message `About` follows

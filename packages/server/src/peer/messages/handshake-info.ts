@@ -1,6 +1,6 @@
 import type { EpochMark, Remembered, ServerId, Zxid } from '@zkl/consensus';
 import type { LevelPlan, ClusterLimits } from '@zkl/wire';
-import type { StatePoint } from './digest-codec.js';
+import type { StatePoint } from './digest-codec.ts';
 
 /**
  * What a server reports about itself in the peer handshake, so that both sides can check that they

@@ -9,10 +9,10 @@ import {
 import { SERVER_ID_MAX } from '@zkl/consensus';
 import { peerV1 } from '@zkl/protocol';
 import { ERROR_CODE_NAMES } from '@zkl/wire';
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import { frameOf } from './handshake-codec.js';
-import type { MemberReply, MemberRequest } from './member-request.js';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import { frameOf } from './handshake-codec.ts';
+import type { MemberReply, MemberRequest } from './member-request.ts';
 
 export function encodeMemberRequest(request: MemberRequest): Buffer {
   const frame = encoder(FRAME.memberRequest, peerV1.MemberRequestSchema);

@@ -1,9 +1,9 @@
 import type { Block, Message, Standing, Zxid } from '@zkl/consensus';
 import { decodeRecord, recordOf } from '@zkl/log-store';
-import { APPEND_HEAD_BYTES, FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameWriter } from '../frames/frame-writer.js';
-import { peerErrorOf } from '../peer-error.js';
+import { APPEND_HEAD_BYTES, FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameWriter } from '../frames/frame-writer.ts';
+import { peerErrorOf } from '../peer-error.ts';
 
 const STATES = ['looking', 'following', 'leading'] as const;
 const STANDINGS = ['voter', 'fresh', 'damaged'] as const satisfies readonly Standing[];

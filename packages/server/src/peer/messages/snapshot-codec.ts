@@ -1,6 +1,6 @@
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameWriter } from '../frames/frame-writer.js';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameWriter } from '../frames/frame-writer.ts';
 
 /**
  * The sender's last frame of a snapshot transfer: the total size and a CRC-32 of the whole

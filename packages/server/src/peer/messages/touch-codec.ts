@@ -1,7 +1,7 @@
 import type { Zxid } from '@zkl/consensus';
-import { FRAME } from '../frames/frame.js';
-import type { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameWriter } from '../frames/frame-writer.js';
+import { FRAME } from '../frames/frame.ts';
+import type { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameWriter } from '../frames/frame-writer.ts';
 
 /**
  * A heartbeat of a client session (a "touch" in ZooKeeper's terms), which resets the session's

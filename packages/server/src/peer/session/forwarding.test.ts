@@ -1,9 +1,9 @@
 // @module-tag stepped-clock
 import { Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { ForwardReply } from '../messages/forward-reply.js';
-import type { PeerLimits } from '../peer-limits.js';
-import { TestCluster, until, type RecordedEvents } from '../../testing/peer-cluster.js';
+import type { ForwardReply } from '../messages/forward-reply.ts';
+import type { PeerLimits } from '../peer-limits.ts';
+import { TestCluster, until, type RecordedEvents } from '../../testing/peer-cluster.ts';
 
 const clusters: TestCluster[] = [];
 

@@ -3,10 +3,10 @@ import {
   encodeForwards,
   type ForwardResponse,
   type ForwardRequest,
-} from '../messages/forward-codec.js';
-import type { ForwardReply } from '../messages/forward-reply.js';
-import type { FrameSocket } from '../connection/frame-socket.js';
-import type { ResolvedPeerLimits } from '../peer-limits.js';
+} from '../messages/forward-codec.ts';
+import type { ForwardReply } from '../messages/forward-reply.ts';
+import type { FrameSocket } from '../connection/frame-socket.ts';
+import type { ResolvedPeerLimits } from '../peer-limits.ts';
 
 interface Waiting {
   readonly done: (reply: ForwardReply) => void;

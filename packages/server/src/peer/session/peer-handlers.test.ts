@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PeerHandlers } from './peer-handlers.js';
+import { PeerHandlers } from './peer-handlers.ts';
 
 it('gives each control message to the handler of its kind, and drops one without a handler', () => {
   const handlers = new PeerHandlers();

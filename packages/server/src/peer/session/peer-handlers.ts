@@ -1,10 +1,10 @@
 import type { ServerId } from '@zkl/consensus';
-import type { ControlMessage } from '../messages/control-codec.js';
-import type { DigestMessage } from '../messages/digest-codec.js';
-import type { ForwardReply } from '../messages/forward-reply.js';
-import type { RemoteIdentity } from '../connection/handshake.js';
-import type { MemberReply, MemberRequest } from '../messages/member-request.js';
-import type { SessionTouch, TouchResponse } from '../messages/touch-codec.js';
+import type { ControlMessage } from '../messages/control-codec.ts';
+import type { DigestMessage } from '../messages/digest-codec.ts';
+import type { ForwardReply } from '../messages/forward-reply.ts';
+import type { RemoteIdentity } from '../connection/handshake.ts';
+import type { MemberReply, MemberRequest } from '../messages/member-request.ts';
+import type { SessionTouch, TouchResponse } from '../messages/touch-codec.ts';
 
 type ControlArguments = { [M in ControlMessage as M['case']]: [from: ServerId, value: M['value']] };
 

@@ -1,20 +1,20 @@
 import type { Message } from '@zkl/consensus';
-import type { SessionTouch } from '../messages/touch-codec.js';
+import type { SessionTouch } from '../messages/touch-codec.ts';
 import {
   decodeForwardReplies,
   decodeForwards,
   type ForwardResponse,
   type ForwardRequest,
-} from '../messages/forward-codec.js';
-import { FRAME } from '../frames/frame.js';
-import { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameSocket } from '../connection/frame-socket.js';
-import { decodeRefusal } from '../messages/handshake-codec.js';
-import { decodeMessage } from '../messages/message-codec.js';
-import { PeerError, peerErrorOf } from '../peer-error.js';
-import { decodeDigestMessage, type DigestMessage } from '../messages/digest-codec.js';
-import { decodeControlMessage, type ControlMessage } from '../messages/control-codec.js';
-import { decodeMoved, decodeTouch, decodeTouchAck, type TouchAck, type TouchBatch } from '../messages/touch-codec.js';
+} from '../messages/forward-codec.ts';
+import { FRAME } from '../frames/frame.ts';
+import { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameSocket } from '../connection/frame-socket.ts';
+import { decodeRefusal } from '../messages/handshake-codec.ts';
+import { decodeMessage } from '../messages/message-codec.ts';
+import { PeerError, peerErrorOf } from '../peer-error.ts';
+import { decodeDigestMessage, type DigestMessage } from '../messages/digest-codec.ts';
+import { decodeControlMessage, type ControlMessage } from '../messages/control-codec.ts';
+import { decodeMoved, decodeTouch, decodeTouchAck, type TouchAck, type TouchBatch } from '../messages/touch-codec.ts';
 
 /** A decoded frame from an incoming peer connection that is passed on to the rest of the server. */
 export type LinkEvent =

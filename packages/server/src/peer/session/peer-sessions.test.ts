@@ -1,10 +1,10 @@
 import type { ServerId } from '@zkl/consensus';
 import { afterEach, describe, expect, it } from 'vitest';
-import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
-import { RecordedEvents, TestCluster, until } from '../../testing/peer-cluster.js';
-import { EMPTY_HANDSHAKE_HOOKS } from '../connection/empty-handshake-hooks.js';
-import type { HandshakeInfo } from '../messages/handshake-info.js';
-import type { TcpPeerTransportOptions } from '../transport-options.js';
+import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.ts';
+import { RecordedEvents, TestCluster, until } from '../../testing/peer-cluster.ts';
+import { EMPTY_HANDSHAKE_HOOKS } from '../connection/empty-handshake-hooks.ts';
+import type { HandshakeInfo } from '../messages/handshake-info.ts';
+import type { TcpPeerTransportOptions } from '../transport-options.ts';
 
 const LIMITS = { pingIntervalMs: 20, silentIntervalsMax: 1_000, redialMinMs: 5, redialMaxMs: 20 };
 let cluster = new TestCluster(LIMITS);

@@ -1,9 +1,9 @@
 import { MEMBERS_MAX, type ServerId } from '@zkl/consensus';
-import type { FrameSocket } from '../connection/frame-socket.js';
-import type { IncomingPeer } from '../connection/handshake.js';
-import type { KnownPeers } from '../known-peers.js';
-import { PeerError } from '../peer-error.js';
-import { PeerSession, type SessionContext } from './peer-session.js';
+import type { FrameSocket } from '../connection/frame-socket.ts';
+import type { IncomingPeer } from '../connection/handshake.ts';
+import type { KnownPeers } from '../known-peers.ts';
+import { PeerError } from '../peer-error.ts';
+import { PeerSession, type SessionContext } from './peer-session.ts';
 
 /**
  * Keeps a session for each member, and for each other server while it is connected. A removal

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import type { SessionTouch } from '../messages/touch-codec.js';
-import { FRAME_LENGTH_BYTES } from '../frames/frame.js';
-import { FrameCursor } from '../frames/frame-cursor.js';
-import { FrameWriter } from '../frames/frame-writer.js';
-import { TestCluster, until, type RecordedEvents } from '../../testing/peer-cluster.js';
+import type { SessionTouch } from '../messages/touch-codec.ts';
+import { FRAME_LENGTH_BYTES } from '../frames/frame.ts';
+import { FrameCursor } from '../frames/frame-cursor.ts';
+import { FrameWriter } from '../frames/frame-writer.ts';
+import { TestCluster, until, type RecordedEvents } from '../../testing/peer-cluster.ts';
 import {
   decodeTouch,
   decodeTouchAck,
@@ -11,8 +11,8 @@ import {
   encodeTouchAck,
   TOUCHES_MAX,
   type TouchResponse,
-} from '../messages/touch-codec.js';
-import type { TouchReply } from './session-heartbeat-exchange.js';
+} from '../messages/touch-codec.ts';
+import type { TouchReply } from './session-heartbeat-exchange.ts';
 
 const clusters: TestCluster[] = [];
 

@@ -1,4 +1,4 @@
-import type { FrameSocket } from '../connection/frame-socket.js';
+import type { FrameSocket } from '../connection/frame-socket.ts';
 import {
   encodeMoved,
   encodeTouch,
@@ -7,7 +7,7 @@ import {
   type TouchAck,
   type TouchResponse,
   type TouchBatch,
-} from '../messages/touch-codec.js';
+} from '../messages/touch-codec.ts';
 
 /**
  * The outcome of a batch of session heartbeats: the leader's response, or `lost` if the leader

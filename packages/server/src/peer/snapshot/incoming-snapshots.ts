@@ -1,10 +1,10 @@
 import type { PeerEvents, ServerId } from '@zkl/consensus';
-import type { Logger } from '../../base/logging/logger.js';
-import type { FrameSocket } from '../connection/frame-socket.js';
-import type { Purpose } from '../messages/handshake-codec.js';
-import { PeerError } from '../peer-error.js';
-import type { ResolvedPeerLimits } from '../peer-limits.js';
-import { receiveSnapshot } from './snapshot-receiver.js';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { FrameSocket } from '../connection/frame-socket.ts';
+import type { Purpose } from '../messages/handshake-codec.ts';
+import { PeerError } from '../peer-error.ts';
+import type { ResolvedPeerLimits } from '../peer-limits.ts';
+import { receiveSnapshot } from './snapshot-receiver.ts';
 
 type SnapshotPurpose = Extract<Purpose, { kind: 'snapshot' }>;
 

@@ -1,15 +1,15 @@
 import { crc32 } from 'node:zlib';
-import { FRAME } from '../frames/frame.js';
-import { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameSocket } from '../connection/frame-socket.js';
-import { PeerError, peerErrorOf } from '../peer-error.js';
-import type { ResolvedPeerLimits } from '../peer-limits.js';
+import { FRAME } from '../frames/frame.ts';
+import { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameSocket } from '../connection/frame-socket.ts';
+import { PeerError, peerErrorOf } from '../peer-error.ts';
+import type { ResolvedPeerLimits } from '../peer-limits.ts';
 import {
   decodeSnapshotChunk,
   decodeSnapshotEnd,
   encodeSnapshotAlive,
   encodeSnapshotInstalled,
-} from '../messages/snapshot-codec.js';
+} from '../messages/snapshot-codec.ts';
 
 /** The interval at which the receiver of a snapshot reports its progress to the sender. */
 const ALIVE_INTERVAL_MS = 500;

@@ -1,12 +1,12 @@
 import { crc32 } from 'node:zlib';
 import type { SnapshotReader } from '@zkl/consensus';
-import { FRAME } from '../frames/frame.js';
-import { FrameCursor } from '../frames/frame-cursor.js';
-import type { FrameSocket } from '../connection/frame-socket.js';
-import { decodeRefusal } from '../messages/handshake-codec.js';
-import { PeerError, peerErrorOf } from '../peer-error.js';
-import type { ResolvedPeerLimits } from '../peer-limits.js';
-import { decodeSnapshotAlive, encodeSnapshotChunk, encodeSnapshotEnd } from '../messages/snapshot-codec.js';
+import { FRAME } from '../frames/frame.ts';
+import { FrameCursor } from '../frames/frame-cursor.ts';
+import type { FrameSocket } from '../connection/frame-socket.ts';
+import { decodeRefusal } from '../messages/handshake-codec.ts';
+import { PeerError, peerErrorOf } from '../peer-error.ts';
+import type { ResolvedPeerLimits } from '../peer-limits.ts';
+import { decodeSnapshotAlive, encodeSnapshotChunk, encodeSnapshotEnd } from '../messages/snapshot-codec.ts';
 
 /**
  * Streams a snapshot over an established connection, with backpressure. Resolves when the receiver

@@ -4,9 +4,9 @@ import { runInNewContext } from 'node:vm';
 import type { SnapshotReader } from '@zkl/consensus';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterEach, describe, expect, it } from 'vitest';
-import { PeerError } from '../peer-error.js';
-import type { PeerLimits } from '../peer-limits.js';
-import { TestCluster, until, type RecordedEvents } from '../../testing/peer-cluster.js';
+import { PeerError } from '../peer-error.ts';
+import type { PeerLimits } from '../peer-limits.ts';
+import { TestCluster, until, type RecordedEvents } from '../../testing/peer-cluster.ts';
 
 const closers: (() => void | Promise<void>)[] = [];
 

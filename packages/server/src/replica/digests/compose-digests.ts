@@ -1,8 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import { peerV1 } from '@zkl/protocol';
-import { statePointFromMessage, statePointToMessage } from '../../peer/messages/digest-codec.js';
-import type { ReplicaCore } from '../replica-core.js';
-import { DigestChecker, type DigestCheckerDependencies } from './digest-checker.js';
+import { statePointFromMessage, statePointToMessage } from '../../peer/messages/digest-codec.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import { DigestChecker, type DigestCheckerDependencies } from './digest-checker.ts';
 
 /** Connects a `DigestChecker` to the transport. The caller drives it with `onPing`. */
 export function composeDigests(

@@ -1,12 +1,12 @@
 import type { Block, NodeStatus, ServerId, Zxid } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
-import { Membership } from '../membership.js';
-import type { ResyncOptions } from '../resync.js';
-import { silentLogger } from '../../base/logging/logger.js';
-import type { DigestMessage } from '../../peer/messages/digest-codec.js';
-import { DigestRing } from './digest-ring.js';
-import { DigestChecker, type StateMemory } from './digest-checker.js';
-import { Witness } from './independent-state-flag.js';
+import { Membership } from '../membership.ts';
+import type { ResyncOptions } from '../resync.ts';
+import { silentLogger } from '../../base/logging/logger.ts';
+import type { DigestMessage } from '../../peer/messages/digest-codec.ts';
+import { DigestRing } from './digest-ring.ts';
+import { DigestChecker, type StateMemory } from './digest-checker.ts';
+import { Witness } from './independent-state-flag.ts';
 
 const WRITES_A_BLOCK = 10;
 

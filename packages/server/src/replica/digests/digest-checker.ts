@@ -1,11 +1,11 @@
 import { compareZxid, formatZxid, type NodeStatus, type ServerId, type Zxid } from '@zkl/consensus';
-import type { Membership } from '../membership.js';
-import type { ResyncOptions } from '../resync.js';
-import type { Logger } from '../../base/logging/logger.js';
-import type { StatePoint, StateVerdict, DigestMessage } from '../../peer/messages/digest-codec.js';
-import type { DigestRing } from './digest-ring.js';
-import { DigestComparator, type ResyncOrder, type ComparisonResult } from './digest-comparator.js';
-import type { Witness } from './independent-state-flag.js';
+import type { Membership } from '../membership.ts';
+import type { ResyncOptions } from '../resync.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { StatePoint, StateVerdict, DigestMessage } from '../../peer/messages/digest-codec.ts';
+import type { DigestRing } from './digest-ring.ts';
+import { DigestComparator, type ResyncOrder, type ComparisonResult } from './digest-comparator.ts';
+import type { Witness } from './independent-state-flag.ts';
 
 /** The leader runs one comparison step for this many peer pings, which is once a second. */
 const PINGS_PER_STEP = 2;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Membership } from '../membership.js';
-import { logList, memberListOf } from '../../testing/test-member-lists.js';
-import { DigestComparator, type ResyncOrder, type ComparedPeer } from './digest-comparator.js';
+import { Membership } from '../membership.ts';
+import { logList, memberListOf } from '../../testing/test-member-lists.ts';
+import { DigestComparator, type ResyncOrder, type ComparedPeer } from './digest-comparator.ts';
 
 const RIGHT = 'aaaaaaaaaaaaaaaa';
 const WRONG = 'bbbbbbbbbbbbbbbb';

@@ -1,7 +1,7 @@
 import { compareZxid, type ServerId } from '@zkl/consensus';
-import type { StatePoint, StateVerdict } from '../../peer/messages/digest-codec.js';
-import type { Membership } from '../membership.js';
-import type { Witness } from './independent-state-flag.js';
+import type { StatePoint, StateVerdict } from '../../peer/messages/digest-codec.ts';
+import type { Membership } from '../membership.ts';
+import type { Witness } from './independent-state-flag.ts';
 
 /**
  * After this many steps (seconds), a round ends without the followers that have not answered, since

@@ -1,6 +1,6 @@
 import type { Block } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
-import { DigestRing } from './digest-ring.js';
+import { DigestRing } from './digest-ring.ts';
 
 function block(firstCounter: number, count: number, epoch = 1): Block {
   return {

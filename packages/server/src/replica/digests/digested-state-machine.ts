@@ -1,6 +1,6 @@
 import type { Block, StateMachine } from '@zkl/consensus';
 import { OrderingBarriers, type Result, type ZnodeStateMachine } from '@zkl/state-machine';
-import { DigestRing } from './digest-ring.js';
+import { DigestRing } from './digest-ring.ts';
 
 /** A state up to this size stays readable while its replacement is loaded. */
 const KEPT_STATE_BYTES_MAX = 8 << 20;

@@ -1,6 +1,6 @@
 import { FileLogStore, MemoryDisk } from '@zkl/log-store';
 import { expect, it } from 'vitest';
-import { Witness } from './independent-state-flag.js';
+import { Witness } from './independent-state-flag.ts';
 
 const WITH_SNAPSHOT = { snapshotZxid: { epoch: 1, counter: 9 } };
 

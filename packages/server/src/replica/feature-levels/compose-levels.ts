@@ -1,6 +1,6 @@
-import { limitsToRaise } from '../../options/message-sizes.js';
-import type { ReplicaCore } from '../replica-core.js';
-import { FeatureLevels } from './feature-levels.js';
+import { limitsToRaise } from '../../options/message-sizes.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import { FeatureLevels } from './feature-levels.ts';
 
 /** Connects `FeatureLevels` to the consensus node and the transport. */
 export function composeLevels(

@@ -3,10 +3,10 @@ import { LogStoreError } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand } from '@zkl/wire';
 import { afterEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '../../base/logging/logger.js';
-import { newClusterUuid } from '../generate-ids.js';
-import { FeatureLevels } from './feature-levels.js';
-import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.js';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { newClusterUuid } from '../generate-ids.ts';
+import { FeatureLevels } from './feature-levels.ts';
+import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -12,11 +12,11 @@ import {
   type ClusterLimits,
   type LevelPlan,
 } from '@zkl/wire';
-import { ServerError } from '../../base/errors/server-error.js';
-import { VERSION } from '../../base/version.js';
-import { levelInUuid } from '../generate-ids.js';
-import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.js';
-import { nextStep, type LevelStep, type MemberLevel } from './plan-next-step.js';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { VERSION } from '../../base/version.ts';
+import { levelInUuid } from '../generate-ids.ts';
+import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.ts';
+import { nextStep, type LevelStep, type MemberLevel } from './plan-next-step.ts';
 
 /** How often the leader checks whether it can raise the feature level. */
 const CHECK_EVERY_MS = 250;

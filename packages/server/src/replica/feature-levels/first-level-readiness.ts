@@ -1,7 +1,7 @@
 import { LEVEL_OF_IMPLICIT_CONTAINERS } from '@zkl/wire/internal';
-import { levelInUuid } from '../generate-ids.js';
-import type { ReplicaCore } from '../replica-core.js';
-import type { FeatureLevels } from './feature-levels.js';
+import { levelInUuid } from '../generate-ids.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import type { FeatureLevels } from './feature-levels.ts';
 
 /** The level rises within a few disk writes. If it does not, waiting longer would not help. */
 const WAIT_ELECTIONS = 10;

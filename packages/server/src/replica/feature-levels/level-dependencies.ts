@@ -1,9 +1,9 @@
 import type { LogStore, ServerId } from '@zkl/consensus';
 import type { ClusterRules, RecalledRules } from '@zkl/state-machine';
 import type { ClusterLimits } from '@zkl/wire';
-import type { Logger } from '../../base/logging/logger.js';
-import type { Membership } from '../membership.js';
-import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { Membership } from '../membership.ts';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.ts';
 
 /** The part of a peer's handshake info that concerns feature levels. */
 export type PeerLevelInfo = Pick<

@@ -1,9 +1,9 @@
 import { encodeCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { ProposalGate } from '../../coordination/leader/proposal-gate.js';
-import type { ProposalReply } from '../../base/proposal-reply.js';
-import { LevelGate } from './level-gate.js';
-import type { MemberLevel } from './plan-next-step.js';
+import { ProposalGate } from '../../coordination/leader/proposal-gate.ts';
+import type { ProposalReply } from '../../base/proposal-reply.ts';
+import { LevelGate } from './level-gate.ts';
+import type { MemberLevel } from './plan-next-step.ts';
 
 const member = (id: number, changes: Partial<MemberLevel> = {}): MemberLevel => ({
   id,

@@ -9,8 +9,8 @@ import {
   levelOfKind,
 } from '@zkl/wire';
 import { KIND_PUT_WITH_TTL } from '@zkl/wire/internal';
-import { rejected, type Failure } from '../../base/errors/request-failure.js';
-import type { MemberLevel } from './plan-next-step.js';
+import { rejected, type Failure } from '../../base/errors/request-failure.ts';
+import type { MemberLevel } from './plan-next-step.ts';
 
 /** What `LevelGate` needs from the rest of the server. */
 export interface LevelGateDependencies {

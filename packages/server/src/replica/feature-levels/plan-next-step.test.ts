@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nextStep, type LevelView, type MemberLevel } from './plan-next-step.js';
+import { nextStep, type LevelView, type MemberLevel } from './plan-next-step.ts';
 
 const member = (id: number, changes: Partial<MemberLevel> = {}): MemberLevel => ({
   id,

@@ -1,8 +1,8 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
-import { BootstrapGuard } from './bootstrap-guard.js';
-import type { ServerInfo } from './find-mismatch.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.ts';
+import { BootstrapGuard } from './bootstrap-guard.ts';
+import type { ServerInfo } from './find-mismatch.ts';
 
 /** A folder without data, as each of its runs finds it. */
 function folderOf(members: readonly number[], isForced = false) {

@@ -1,11 +1,11 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { expect, it } from 'vitest';
-import { silentLogger } from '../../base/logging/logger.js';
-import type { ControlMessage } from '../../peer/messages/control-codec.js';
-import { PeerHandlers } from '../../peer/session/peer-handlers.js';
-import { Membership } from '../membership.js';
-import type { ReplicaCore } from '../replica-core.js';
-import { composeIdentity } from './compose-identity.js';
+import { silentLogger } from '../../base/logging/logger.ts';
+import type { ControlMessage } from '../../peer/messages/control-codec.ts';
+import { PeerHandlers } from '../../peer/session/peer-handlers.ts';
+import { Membership } from '../membership.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import { composeIdentity } from './compose-identity.ts';
 
 function identityWith(core: Partial<Record<keyof ReplicaCore, unknown>>) {
   const base = { options: { serverId: 3 }, logger: silentLogger, logStore: {}, levelMax: 1 };

@@ -1,7 +1,7 @@
-import type { ReplicaCore } from '../replica-core.js';
-import { ClusterIdentity } from './cluster-identity.js';
-import type { ClusterIdentityOptions } from './identity-options.js';
-import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js';
+import type { ReplicaCore } from '../replica-core.ts';
+import { ClusterIdentity } from './cluster-identity.ts';
+import type { ClusterIdentityOptions } from './identity-options.ts';
+import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.ts';
 
 /** Connects a `ClusterIdentity` to the consensus node and the transport. */
 export function composeIdentity(

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeEmptyDirectories } from './explain-stalled-election.js';
+import { describeEmptyDirectories } from './explain-stalled-election.ts';
 
 it('names who has no vote, and who has the data', () => {
   const words = describeEmptyDirectories([

@@ -1,7 +1,7 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
-import { findMismatch, type ServerInfo } from './find-mismatch.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.ts';
+import { findMismatch, type ServerInfo } from './find-mismatch.ts';
 
 const LIMITS = { valueBytesMax: 1_000, sessionsMax: 10 };
 const X = 'aa'.repeat(16);

@@ -1,5 +1,5 @@
 import { compareZxid, formatZxid, sameZxid, ZXID_ZERO, type ServerId } from '@zkl/consensus';
-import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.ts';
 
 /**
  * A restore skips at least this many epochs, which is more than the lost end of the old log can

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
-import { PeerError } from '../../peer/peer-error.js';
-import { ClusterView } from '../cluster-view.js';
-import type { ReplicaCore } from '../replica-core.js';
-import { ForeignData } from './foreign-data.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.ts';
+import { PeerError } from '../../peer/peer-error.ts';
+import { ClusterView } from '../cluster-view.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import { ForeignData } from './foreign-data.ts';
 
 it.each(['aa', undefined])('a server with the UUID %s rejects clients while its cluster has other data', (history) => {
   const core = { node: { onStatus: vi.fn() }, membership: { selfId: 1 } } as unknown as ReplicaCore;

@@ -1,10 +1,10 @@
 import type { ServerId } from '@zkl/consensus';
-import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
-import { PeerError } from '../../peer/peer-error.js';
-import type { ClusterView } from '../cluster-view.js';
-import type { ReplicaCore } from '../replica-core.js';
-import type { ClusterIdentity } from './cluster-identity.js';
-import { abandonedRestoreAdvice, describeUuid, isRestoreFinished } from './find-mismatch.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.ts';
+import { PeerError } from '../../peer/peer-error.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import type { ClusterIdentity } from './cluster-identity.ts';
+import { abandonedRestoreAdvice, describeUuid, isRestoreFinished } from './find-mismatch.ts';
 
 /** Its value is this directory's cluster UUID and that of the restored cluster. */
 const SUPERSEDED = 'superseded';

@@ -1,13 +1,13 @@
 import type { ConsensusNode, LogStore, NodeStatus } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { ServerError } from '../../base/errors/server-error.js';
-import type { Logger } from '../../base/logging/logger.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import type { StatePoint } from '../../peer/messages/digest-codec.js';
-import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.js';
-import type { Membership } from '../membership.js';
-import type { ResyncOptions } from '../resync.js';
-import type { IdentityDelays } from './mismatch-delays.js';
+import type { ServerError } from '../../base/errors/server-error.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import type { StatePoint } from '../../peer/messages/digest-codec.ts';
+import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.ts';
+import type { Membership } from '../membership.ts';
+import type { ResyncOptions } from '../resync.ts';
+import type { IdentityDelays } from './mismatch-delays.ts';
 
 /** What `ClusterIdentity` needs from the rest of the server. */
 export interface ClusterIdentityOptions {

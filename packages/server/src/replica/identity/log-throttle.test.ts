@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LogThrottle } from './log-throttle.js';
+import { LogThrottle } from './log-throttle.ts';
 
 it('tells what is found each second once for each change, and then each minute', () => {
   let nowMs = 0;

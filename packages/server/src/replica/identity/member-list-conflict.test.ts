@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
-import { MemberListConflict } from './member-list-conflict.js';
-import type { ServerInfo } from './find-mismatch.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.ts';
+import { MemberListConflict } from './member-list-conflict.ts';
+import type { ServerInfo } from './find-mismatch.ts';
 
 const notes = new Map<string, string>();
 

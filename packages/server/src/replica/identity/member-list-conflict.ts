@@ -1,7 +1,7 @@
 import type { LogStore, ServerId } from '@zkl/consensus';
-import { hasMajority, type Membership } from '../membership.js';
-import type { ServerInfo } from './find-mismatch.js';
-import { IDENTITY_DELAYS, type IdentityDelays } from './mismatch-delays.js';
+import { hasMajority, type Membership } from '../membership.ts';
+import type { ServerInfo } from './find-mismatch.ts';
+import { IDENTITY_DELAYS, type IdentityDelays } from './mismatch-delays.ts';
 
 /**
  * A conflict that no peer has reported for this long is forgotten. If it returns, it is more likely

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
-import { MismatchTracker } from './mismatch-tracker.js';
-import type { ServerInfo } from './find-mismatch.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.ts';
+import { MismatchTracker } from './mismatch-tracker.ts';
+import type { ServerInfo } from './find-mismatch.ts';
 
 const difference = { code: 'OTHER_HISTORY', message: '' } as const;
 

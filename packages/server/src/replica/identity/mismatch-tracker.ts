@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Mismatch, MismatchCode, ServerInfo } from './find-mismatch.js';
-import { IDENTITY_DELAYS, type IdentityDelays } from './mismatch-delays.js';
+import type { Mismatch, MismatchCode, ServerInfo } from './find-mismatch.ts';
+import { IDENTITY_DELAYS, type IdentityDelays } from './mismatch-delays.ts';
 
 interface Report {
   readonly code: MismatchCode;

@@ -9,8 +9,8 @@ import {
 } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand } from '@zkl/wire';
-import { ServerError } from '../../base/errors/server-error.js';
-import { hexOf } from '../generate-ids.js';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { hexOf } from '../generate-ids.ts';
 
 /**
  * Throws if the configured member ids differ from `before`, the comma-separated ids that the data

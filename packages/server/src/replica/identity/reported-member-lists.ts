@@ -1,6 +1,6 @@
 import { compareZxid, ZXID_ZERO, type ServerId, type Zxid } from '@zkl/consensus';
-import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
-import type { Membership } from '../membership.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.ts';
+import type { Membership } from '../membership.ts';
 
 /** Tracks the latest logged member list that this server or a peer of its cluster has. */
 export class ReportedLists {

@@ -7,8 +7,8 @@ import { createClient } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
 import { RegisterService } from '@zkl/protocol';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { createServer } from '../../create-server.js';
-import type { ZklServer } from '../../zkl-server.js';
+import { createServer } from '../../create-server.ts';
+import type { ZklServer } from '../../zkl-server.ts';
 
 let folder = '';
 const servers: ZklServer[] = [];

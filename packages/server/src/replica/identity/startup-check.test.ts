@@ -1,15 +1,15 @@
 import { ZXID_ZERO, type RecoveredLog } from '@zkl/consensus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLogger } from '../../base/logging/logger.js';
-import { resolveOptions } from '../../options/resolve-options.js';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
-import { Membership } from '../membership.js';
-import type { ResyncOptions } from '../resync.js';
-import { logList, memberListOf } from '../../testing/test-member-lists.js';
-import type { ServerInfo } from './find-mismatch.js';
-import type { ClusterIdentityOptions } from './identity-options.js';
-import { ReportedLists } from './reported-member-lists.js';
-import { StartupCheck } from './startup-check.js';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { resolveOptions } from '../../options/resolve-options.ts';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.ts';
+import { Membership } from '../membership.ts';
+import type { ResyncOptions } from '../resync.ts';
+import { logList, memberListOf } from '../../testing/test-member-lists.ts';
+import type { ServerInfo } from './find-mismatch.ts';
+import type { ClusterIdentityOptions } from './identity-options.ts';
+import { ReportedLists } from './reported-member-lists.ts';
+import { StartupCheck } from './startup-check.ts';
 
 const zxid = (counter: number) => ({ epoch: 1, counter });
 const logUpTo = (counter: number): RecoveredLog => ({

@@ -1,10 +1,10 @@
 import { hasForgotten, type RecoveredLog, type ServerId } from '@zkl/consensus';
-import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
-import type { Mismatch, ServerInfo } from './find-mismatch.js';
-import type { ClusterIdentityOptions } from './identity-options.js';
-import { LogThrottle } from './log-throttle.js';
-import { hasData, isFresh } from './recovered-log-checks.js';
-import type { ReportedLists } from './reported-member-lists.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.ts';
+import type { Mismatch, ServerInfo } from './find-mismatch.ts';
+import type { ClusterIdentityOptions } from './identity-options.ts';
+import { LogThrottle } from './log-throttle.ts';
+import { hasData, isFresh } from './recovered-log-checks.ts';
+import type { ReportedLists } from './reported-member-lists.ts';
 
 /** How long to wait before asking again whether a serving peer still has different limits. */
 const QUERY_AGAIN_MS = 1_000;

@@ -1,8 +1,8 @@
 import type { RecoveredLog } from '@zkl/consensus';
-import { describeUuid } from './find-mismatch.js';
-import type { ClusterIdentityOptions } from './identity-options.js';
-import { hexOf } from '../generate-ids.js';
-import { uuidInLog, uuidInSnapshot } from './recovered-log-checks.js';
+import { describeUuid } from './find-mismatch.ts';
+import type { ClusterIdentityOptions } from './identity-options.ts';
+import { hexOf } from '../generate-ids.ts';
+import { uuidInLog, uuidInSnapshot } from './recovered-log-checks.ts';
 
 /**
  * The cluster UUID of this server's data. It is the first write in the log, and is also stored in

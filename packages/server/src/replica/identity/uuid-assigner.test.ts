@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { decodeCommand } from '@zkl/wire';
-import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js';
+import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.ts';
 
 const KNOWN = '00112233445566778899aabbccddeeff';
 

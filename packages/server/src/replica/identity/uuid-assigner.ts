@@ -1,8 +1,8 @@
 import type { NodeStatus, ServerId } from '@zkl/consensus';
 import { encodeCommand, HISTORY_ID_BYTES } from '@zkl/wire';
-import type { ControlMessage } from '../../peer/messages/control-codec.js';
-import type { Membership } from '../membership.js';
-import { randomId } from '../generate-ids.js';
+import type { ControlMessage } from '../../peer/messages/control-codec.ts';
+import type { Membership } from '../membership.ts';
+import { randomId } from '../generate-ids.ts';
 
 /** How often the leader checks whether it can assign the cluster UUID. */
 const CHECK_EVERY_MS = 250;

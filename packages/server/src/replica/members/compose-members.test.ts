@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { silentLogger } from '../../base/logging/logger.js';
-import { resolveOptions } from '../../options/resolve-options.js';
-import { initialListOf, Membership } from '../membership.js';
-import type { ReplicaCore } from '../replica-core.js';
-import { composeMembers, recallMembers } from './compose-members.js';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { resolveOptions } from '../../options/resolve-options.ts';
+import { initialListOf, Membership } from '../membership.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import { composeMembers, recallMembers } from './compose-members.ts';
 
 const GROWN = {
   list: initialListOf(resolveOptions({ members: '1=localhost:7001,2=localhost:7002' }).members),

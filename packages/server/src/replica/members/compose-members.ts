@@ -1,14 +1,14 @@
-import { ServerError } from '../../base/errors/server-error.js';
-import type { ClusterView } from '../cluster-view.js';
-import type { ClusterIdentity } from '../identity/cluster-identity.js';
-import type { ReplicaCore } from '../replica-core.js';
-import { DataIncarnations, type DataIncarnationsDependencies } from './data-incarnations.js';
-import { loneBootstrapError } from './single-member-bootstrap-guard.js';
-import { MemberReports } from './voter-fitness-reports.js';
-import { MemberRequests } from './member-requests.js';
-import { MembersController, type MembersControllerDependencies } from './members-controller.js';
-import { OwnMembership, type AnnouncementMemory } from './own-membership.js';
-import { VoterReadiness } from './readiness-and-vote-handover.js';
+import { ServerError } from '../../base/errors/server-error.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import type { ClusterIdentity } from '../identity/cluster-identity.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import { DataIncarnations, type DataIncarnationsDependencies } from './data-incarnations.ts';
+import { loneBootstrapError } from './single-member-bootstrap-guard.ts';
+import { MemberReports } from './voter-fitness-reports.ts';
+import { MemberRequests } from './member-requests.ts';
+import { MembersController, type MembersControllerDependencies } from './members-controller.ts';
+import { OwnMembership, type AnnouncementMemory } from './own-membership.ts';
+import { VoterReadiness } from './readiness-and-vote-handover.ts';
 
 /** The components that change the member list, and that react to it. */
 export interface MemberComponents {

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
-import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
-import { Membership } from '../membership.js';
-import { logList, memberListOf } from '../../testing/test-member-lists.js';
-import { DataIncarnations, isReplaced, type DataIncarnationsDependencies } from './data-incarnations.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.ts';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.ts';
+import { Membership } from '../membership.ts';
+import { logList, memberListOf } from '../../testing/test-member-lists.ts';
+import { DataIncarnations, isReplaced, type DataIncarnationsDependencies } from './data-incarnations.ts';
 
 const [OLD, NEW] = ['00000000000000ff', '0000000000000001'];
 

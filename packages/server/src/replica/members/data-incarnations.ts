@@ -1,10 +1,10 @@
 import { compareZxid, ZXID_ZERO, type Member, type ServerId } from '@zkl/consensus';
 import { LEVEL_OF_CHECKPOINTS } from '@zkl/wire';
-import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
-import { PeerError } from '../../peer/peer-error.js';
-import type { ClusterIdentity } from '../identity/cluster-identity.js';
-import type { ReplicaCore } from '../replica-core.js';
-import type { ResyncOptions } from '../resync.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.ts';
+import { PeerError } from '../../peer/peer-error.ts';
+import type { ClusterIdentity } from '../identity/cluster-identity.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import type { ResyncOptions } from '../resync.ts';
 
 /** How often the leader checks whether it must record an incarnation. */
 const CHECK_EVERY_MS = 100;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { resolveOptions } from '../../options/resolve-options.js';
-import { Membership } from '../membership.js';
-import type { ReplicaCore } from '../replica-core.js';
-import { MemberRequests } from './member-requests.js';
-import type { MembersController } from './members-controller.js';
+import { resolveOptions } from '../../options/resolve-options.ts';
+import { Membership } from '../membership.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import { MemberRequests } from './member-requests.ts';
+import type { MembersController } from './members-controller.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

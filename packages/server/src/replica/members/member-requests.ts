@@ -1,16 +1,16 @@
 import type { ServerId } from '@zkl/consensus';
-import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.js';
-import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.js';
-import type { RemoteIdentity } from '../../peer/connection/handshake.js';
+import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.ts';
+import { formatAddress, type MemberAddress } from '../../options/parse-member-addresses.ts';
+import type { RemoteIdentity } from '../../peer/connection/handshake.ts';
 import {
   NO_LEADER,
   type LeaderReply,
   type MemberReply,
   type MemberRequest,
-} from '../../peer/messages/member-request.js';
-import type { ReplicaCore } from '../replica-core.js';
-import type { MembersController } from './members-controller.js';
-import { refused, retry } from './plan-change.js';
+} from '../../peer/messages/member-request.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import type { MembersController } from './members-controller.ts';
+import { refused, retry } from './plan-change.ts';
 
 const PAUSE_MIN_MS = 20;
 const PAUSE_MAX_MS = 500;

@@ -1,8 +1,8 @@
 import type { ServerId } from '@zkl/consensus';
-import type { ReplicaCore } from '../replica-core.js';
-import { syncedMemberIds } from './synced-members.js';
-import type { MemberReports } from './voter-fitness-reports.js';
-import type { MemberState } from './plan-voters.js';
+import type { ReplicaCore } from '../replica-core.ts';
+import { syncedMemberIds } from './synced-members.ts';
+import type { MemberReports } from './voter-fitness-reports.ts';
+import type { MemberState } from './plan-voters.ts';
 
 /** Where the leader learns about the members. */
 export interface MemberStateSources extends ReplicaCore {

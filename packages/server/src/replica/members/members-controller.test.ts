@@ -1,11 +1,11 @@
 import type { MemberChange, ServerId } from '@zkl/consensus';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '../../base/logging/logger.js';
-import { resolveOptions } from '../../options/resolve-options.js';
-import type { RemoteIdentity } from '../../peer/connection/handshake.js';
-import { Membership } from '../membership.js';
-import { logList, memberListOf } from '../../testing/test-member-lists.js';
-import { MembersController, type MembersControllerDependencies } from './members-controller.js';
+import { silentLogger } from '../../base/logging/logger.ts';
+import { resolveOptions } from '../../options/resolve-options.ts';
+import type { RemoteIdentity } from '../../peer/connection/handshake.ts';
+import { Membership } from '../membership.ts';
+import { logList, memberListOf } from '../../testing/test-member-lists.ts';
+import { MembersController, type MembersControllerDependencies } from './members-controller.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,12 +1,12 @@
 import { formatZxid, type Member, type NodeStatus } from '@zkl/consensus';
 import { SERVER_REMOVED } from '@zkl/wire/internal';
-import { zxidToBigint } from '../../base/zxid-codec.js';
-import { formatAddress } from '../../options/parse-member-addresses.js';
-import type { ClusterView } from '../cluster-view.js';
-import type { ClusterIdentity } from '../identity/cluster-identity.js';
-import { LogThrottle } from '../identity/log-throttle.js';
-import type { ReplicaCore } from '../replica-core.js';
-import type { MemberRequests } from './member-requests.js';
+import { zxidToBigint } from '../../base/zxid-codec.ts';
+import { formatAddress } from '../../options/parse-member-addresses.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import type { ClusterIdentity } from '../identity/cluster-identity.ts';
+import { LogThrottle } from '../identity/log-throttle.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import type { MemberRequests } from './member-requests.ts';
 
 /** How long one round of announcing may take before its failure is logged. */
 const ANNOUNCE_FOR_MS = 10_000;

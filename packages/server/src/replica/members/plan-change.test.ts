@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { memberListOf } from '../../testing/test-member-lists.js';
-import { planAnnouncement, planRemoval, type Applicant } from './plan-change.js';
+import { memberListOf } from '../../testing/test-member-lists.ts';
+import { planAnnouncement, planRemoval, type Applicant } from './plan-change.ts';
 
 const LIST = { ...memberListOf([[1, 2, 3]], [4]), highestId: 6 };
 const APPLICANT = { superseded: [], wantsVote: true, hasData: false, isFormerOwner: () => false };

@@ -8,10 +8,10 @@ import {
   type ServerId,
 } from '@zkl/consensus';
 import type { ErrorCode } from '@zkl/wire';
-import { isWildcard } from '../../options/member-options.js';
-import { isLoopback, parseAddress } from '../../options/parse-member-addresses.js';
-import { describeFormerOwner } from '../../peer/reassigned-id.js';
-import type { LeaderReply } from '../../peer/messages/member-request.js';
+import { isWildcard } from '../../options/member-options.ts';
+import { isLoopback, parseAddress } from '../../options/parse-member-addresses.ts';
+import { describeFormerOwner } from '../../peer/reassigned-id.ts';
+import type { LeaderReply } from '../../peer/messages/member-request.ts';
 
 /** What a leader does with a request: it replies at once, or replies `id` after a change. */
 export type Plan = LeaderReply | ({ readonly kind: 'change'; readonly id: ServerId } & Omit<MemberChange, 'basedOn'>);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { departed, planVoters, whyNoStandby, type MemberState } from './plan-voters.js';
+import { departed, planVoters, whyNoStandby, type MemberState } from './plan-voters.ts';
 
 const REPLACE_AFTER_MS = 60_000;
 const DOWN = { counts: false, countingMs: 0, isPresent: false, silentMs: 1_000 };

@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
-import type { ReplicaCore } from '../replica-core.js';
-import type { MemberReports } from './voter-fitness-reports.js';
+import type { ReplicaCore } from '../replica-core.ts';
+import type { MemberReports } from './voter-fitness-reports.ts';
 
 const CHECK_EVERY_MS = 20;
 

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { silentLogger } from '../../base/logging/logger.js';
-import type { ClusterView } from '../cluster-view.js';
-import { Protections } from './security-downgrade-guard.js';
-import type { ReplicaCore } from '../replica-core.js';
+import { silentLogger } from '../../base/logging/logger.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import { Protections } from './security-downgrade-guard.ts';
+import type { ReplicaCore } from '../replica-core.ts';
 
 /** Starts a member that cannot reach its peers, with all protections or with none. */
 function startAlone(isProtected: boolean, stored: string): { note: unknown; withhold: unknown } {

@@ -1,9 +1,9 @@
 import type { ServerId } from '@zkl/consensus';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import type { ClusterView } from '../cluster-view.js';
-import { hexOf } from '../generate-ids.js';
-import { syncedMemberIds } from './synced-members.js';
-import type { ReplicaCore } from '../replica-core.js';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import { hexOf } from '../generate-ids.ts';
+import { syncedMemberIds } from './synced-members.ts';
+import type { ReplicaCore } from '../replica-core.ts';
 
 const [OFF, OPTIONAL, REQUIRED] = [0, 1, 2];
 /**

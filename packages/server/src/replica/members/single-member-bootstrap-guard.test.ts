@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { resolveOptions } from '../../options/resolve-options.js';
-import { loneBootstrapError } from './single-member-bootstrap-guard.js';
+import { resolveOptions } from '../../options/resolve-options.ts';
+import { loneBootstrapError } from './single-member-bootstrap-guard.ts';
 
 it.each([
   [{}, [1, 2, 3], true],

@@ -8,8 +8,8 @@
  */
 
 import type { ServerId } from '@zkl/consensus';
-import { ServerError } from '../../base/errors/server-error.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
+import { ServerError } from '../../base/errors/server-error.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
 
 type Options = Pick<ServerOptions, 'serverId' | 'members' | 'initialClusterState'>;
 

@@ -4,9 +4,9 @@
  */
 
 import type { ServerId } from '@zkl/consensus';
-import type { LeaderReply } from '../../peer/messages/member-request.js';
-import type { ReplicaCore } from '../replica-core.js';
-import { refused } from './plan-change.js';
+import type { LeaderReply } from '../../peer/messages/member-request.ts';
+import type { ReplicaCore } from '../replica-core.ts';
+import { refused } from './plan-change.ts';
 
 /** Refuses a leadership transfer to a server that is not a member, or is silent. */
 export function refusalOfSuccessor(core: ReplicaCore, id: ServerId | undefined): LeaderReply | undefined {

@@ -1,8 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import type { ServerId } from '@zkl/consensus';
 import { peerV1 } from '@zkl/protocol';
-import type { ReplicaCore } from '../replica-core.js';
-import { syncedMemberIds } from './synced-members.js';
+import type { ReplicaCore } from '../replica-core.ts';
+import { syncedMemberIds } from './synced-members.ts';
 
 /** What only a member itself knows about its fitness to vote. */
 export interface FitnessReport {

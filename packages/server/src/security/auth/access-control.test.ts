@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { encodeCommand } from '@zkl/wire';
 import { SignJWT } from 'jose';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { WatchedFiles } from '../../base/files/watched-files.js';
-import { silentLogger, type LogFields, type Logger } from '../../base/logging/logger.js';
-import type { ServerOptionsInput } from '../../options/define-options.js';
-import { resolveOptions } from '../../options/resolve-options.js';
-import { directoryOfTest } from '../../testing/test-backups.js';
-import { AccessControl } from './access-control.js';
-import { checkKeySet, parseKeySet } from './key-set.js';
-import { NEEDS } from './required-rights.js';
-import { Permit } from './permit.js';
-import { authorizationOf, readToken } from './bearer-tokens.js';
+import { WatchedFiles } from '../../base/files/watched-files.ts';
+import { silentLogger, type LogFields, type Logger } from '../../base/logging/logger.ts';
+import type { ServerOptionsInput } from '../../options/define-options.ts';
+import { resolveOptions } from '../../options/resolve-options.ts';
+import { directoryOfTest } from '../../testing/test-backups.ts';
+import { AccessControl } from './access-control.ts';
+import { checkKeySet, parseKeySet } from './key-set.ts';
+import { NEEDS } from './required-rights.ts';
+import { Permit } from './permit.ts';
+import { authorizationOf, readToken } from './bearer-tokens.ts';
 
 /** The token of `ops` is "foo". */
 const POLICY = `callers: { ops: { token: "sha256:2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae" } }

@@ -6,21 +6,21 @@
  * time, and a change also applies to open connections. Encryption is in `../tls`.
  */
 
-import type { WatchedFiles } from '../../base/files/watched-files.js';
-import { AuditLog } from '../audit-log.js';
-import type { Logger } from '../../base/logging/logger.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { securityOf } from '../tls/socket-security.js';
-import { ANYONE } from './caller.js';
-import type { Origin, Trust } from './identify-caller.js';
-import { parseKeySet, type KeySet } from './key-set.js';
-import { parsePolicy, parsePolicyAsync } from './parse-policy.js';
-import { Permit, type PermitIssuer } from './permit.js';
-import { Policy } from './policy.js';
-import { logWarnings, statusOf, type PolicyStatus } from './policy-status.js';
-import { Refusals } from './denied-call-tracker.js';
-import { JwtVerifier } from './jwt-verifier.js';
-import { bearerOf, looksSigned, readToken, type PresentedToken } from './bearer-tokens.js';
+import type { WatchedFiles } from '../../base/files/watched-files.ts';
+import { AuditLog } from '../audit-log.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { securityOf } from '../tls/socket-security.ts';
+import { ANYONE } from './caller.ts';
+import type { Origin, Trust } from './identify-caller.ts';
+import { parseKeySet, type KeySet } from './key-set.ts';
+import { parsePolicy, parsePolicyAsync } from './parse-policy.ts';
+import { Permit, type PermitIssuer } from './permit.ts';
+import { Policy } from './policy.ts';
+import { logWarnings, statusOf, type PolicyStatus } from './policy-status.ts';
+import { Refusals } from './denied-call-tracker.ts';
+import { JwtVerifier } from './jwt-verifier.ts';
+import { bearerOf, looksSigned, readToken, type PresentedToken } from './bearer-tokens.ts';
 
 /** A socket, or the proxy that node:http2 exposes instead of one. */
 type ClientSocket = { readonly remoteAddress?: string | undefined } | undefined;

@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import { encodeCommand, LEVEL_OF_ZOOKEEPER, PERMISSION_ALL } from '@zkl/wire';
 import { afterEach, expect, it, vi } from 'vitest';
-import { TestTree } from '../../testing/test-tree.js';
-import { AclExposure } from './acl-exposure.js';
-import { parsePolicy } from './parse-policy.js';
+import { TestTree } from '../../testing/test-tree.ts';
+import { AclExposure } from './acl-exposure.ts';
+import { parsePolicy } from './parse-policy.ts';
 
 afterEach(() => void vi.useRealTimers());
 

@@ -1,13 +1,13 @@
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { isOpenAcl, OPEN_ACL } from '@zkl/wire';
-import { shownPath } from '../../base/errors/request-failure.js';
-import type { Logger } from '../../base/logging/logger.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { isDiscardedRead } from '../../base/errors/snapshot-still-loading.js';
-import type { AccessControl } from './access-control.js';
-import { ANYONE } from './caller.js';
-import type { Policy } from './policy.js';
-import { aclBypass } from './policy-status.js';
+import { shownPath } from '../../base/errors/request-failure.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { isDiscardedRead } from '../../base/errors/snapshot-still-loading.ts';
+import type { AccessControl } from './access-control.ts';
+import { ANYONE } from './caller.ts';
+import type { Policy } from './policy.ts';
+import { aclBypass } from './policy-status.ts';
 
 /** The search yields to the event loop after this many znodes. */
 const SLICE_PATHS = 2_000;

@@ -2,8 +2,8 @@ import { formatZxid } from '@zkl/consensus';
 import { DEFAULT_LIMITS } from '@zkl/state-machine';
 import { encodeCommand, type Command, type TransactionOperation } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { TestTree } from '../../testing/test-tree.js';
-import { auditEntriesOf } from './audit-write.js';
+import { TestTree } from '../../testing/test-tree.ts';
+import { auditEntriesOf } from './audit-write.ts';
 
 const create = (path: string) => ({ kind: 'create', path, data: null, mode: 'persistent' }) as const;
 const transaction = (...then: TransactionOperation[]): Command => ({

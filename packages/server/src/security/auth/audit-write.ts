@@ -9,8 +9,8 @@ import {
   type ErrorCode,
   type Result,
 } from '@zkl/wire';
-import type { AuditEntry } from '../audit-log.js';
-import { KIND_NEEDS, UNKNOWN } from './required-rights.js';
+import type { AuditEntry } from '../audit-log.ts';
+import { KIND_NEEDS, UNKNOWN } from './required-rights.ts';
 
 const CHANGING: ReadonlySet<string> = new Set(['create', 'set', 'delete', 'deleteRecursive']);
 const reader = new CommandReader();

@@ -1,7 +1,7 @@
 import { PATH_BYTES_MAX } from '@zkl/wire';
-import { GrantTree } from './grant-tree.js';
-import type { Need } from './required-rights.js';
-import { rightsOf, WRITE, type ClusterRight, type PathRight } from './rights.js';
+import { GrantTree } from './grant-tree.ts';
+import type { Need } from './required-rights.ts';
+import { rightsOf, WRITE, type ClusterRight, type PathRight } from './rights.ts';
 
 /** The name of the caller without credentials. Grants to `anyone` apply to all callers. */
 export const ANYONE = 'anyone';

@@ -1,6 +1,6 @@
-import type { AuditEntry, AuditLog } from '../audit-log.js';
-import type { Logger } from '../../base/logging/logger.js';
-import { RefusedCredentials } from './refused-credentials.js';
+import type { AuditEntry, AuditLog } from '../audit-log.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { RefusedCredentials } from './refused-credentials.ts';
 
 /** The number of rejected calls for one caller and error code. */
 export interface RefusalCount {

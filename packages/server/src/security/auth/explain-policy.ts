@@ -1,6 +1,6 @@
-import { Caller, type Grant } from './caller.js';
-import type { Policy } from './policy.js';
-import { CLUSTER_RIGHT_NAMES, EXISTS, PATH_RIGHT_NAMES, PATH_RIGHTS, READ } from './rights.js';
+import { Caller, type Grant } from './caller.ts';
+import type { Policy } from './policy.ts';
+import { CLUSTER_RIGHT_NAMES, EXISTS, PATH_RIGHT_NAMES, PATH_RIGHTS, READ } from './rights.ts';
 
 /**
  * The output of `policy explain`: for each right, whether the caller has it at `path`, and which

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FairQueue } from './fair-queue.js';
+import { FairQueue } from './fair-queue.ts';
 
 it('serves a quiet address after one job of each flood, and bounds the floods', async () => {
   const queue = new FairQueue();

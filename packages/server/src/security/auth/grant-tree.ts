@@ -1,5 +1,5 @@
 import { nameHash, nameHashStep } from '@zkl/wire';
-import { EXISTS } from './rights.js';
+import { EXISTS } from './rights.ts';
 
 const SLASH = 0x2f;
 const SEED = 0x1505;

@@ -1,9 +1,9 @@
-import type { SocketSecurity } from '../tls/socket-security.js';
-import { isLoopback } from '../../options/parse-member-addresses.js';
-import { ANYONE, type Caller } from './caller.js';
-import type { Policy } from './policy.js';
-import { CLOCK_TOLERANCE_MS, NO_KEY, EXPIRED, quoteClaim, type JwtVerifier } from './jwt-verifier.js';
-import type { PresentedToken } from './bearer-tokens.js';
+import type { SocketSecurity } from '../tls/socket-security.ts';
+import { isLoopback } from '../../options/parse-member-addresses.ts';
+import { ANYONE, type Caller } from './caller.ts';
+import type { Policy } from './policy.ts';
+import { CLOCK_TOLERANCE_MS, NO_KEY, EXPIRED, quoteClaim, type JwtVerifier } from './jwt-verifier.ts';
+import type { PresentedToken } from './bearer-tokens.ts';
 
 /**
  * The client's address and TLS state. They come from the socket, so request headers cannot forge

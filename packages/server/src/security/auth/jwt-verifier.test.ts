@@ -1,6 +1,6 @@
 import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from 'jose';
 import { expect, it } from 'vitest';
-import { NO_KEY, quoteClaim, JwtVerifier } from './jwt-verifier.js';
+import { NO_KEY, quoteClaim, JwtVerifier } from './jwt-verifier.ts';
 
 const now = Math.floor(Date.now() / 1_000);
 const CLAIMS = { iss: 'issuer', aud: 'zkl', sub: 'billing', iat: now, exp: now + 3_600 };

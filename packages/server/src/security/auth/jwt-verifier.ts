@@ -1,7 +1,7 @@
 import type * as Jose from 'jose';
-import { FairQueue } from './fair-queue.js';
-import { ALGORITHMS, type SigningKey } from './key-set.js';
-import type { PresentedToken } from './bearer-tokens.js';
+import { FairQueue } from './fair-queue.ts';
+import { ALGORITHMS, type SigningKey } from './key-set.ts';
+import type { PresentedToken } from './bearer-tokens.ts';
 
 /** The allowed clock skew between the JWT issuer and this server. */
 export const CLOCK_TOLERANCE_MS = 30_000;

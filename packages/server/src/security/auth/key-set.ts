@@ -1,7 +1,7 @@
 import { createHash, createPublicKey } from 'node:crypto';
 import { z } from 'zod';
-import { readTextFileSync } from '../../base/files/read-text-file.js';
-import { ServerError } from '../../base/errors/server-error.js';
+import { readTextFileSync } from '../../base/files/read-text-file.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
 
 /** A public key that verifies JWT signatures. */
 export interface SigningKey {

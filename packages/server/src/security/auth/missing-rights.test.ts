@@ -1,7 +1,7 @@
 import { CommandReader, encodeCommand, type Command } from '@zkl/wire';
 import { assert, expect, it } from 'vitest';
-import { Caller } from './caller.js';
-import { missingRightForCommand, unwritableDepth } from './missing-rights.js';
+import { Caller } from './caller.ts';
+import { missingRightForCommand, unwritableDepth } from './missing-rights.ts';
 
 const caller = (): Caller =>
   new Caller(

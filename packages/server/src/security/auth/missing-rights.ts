@@ -7,9 +7,9 @@ import {
   KIND_TRANSACTION,
   PATH_BYTES_MAX,
 } from '@zkl/wire';
-import type { Caller } from './caller.js';
-import { KIND_NEEDS, NEEDS, UNKNOWN, type Requirement } from './required-rights.js';
-import { ADMIN, READ, WRITE, describeRights } from './rights.js';
+import type { Caller } from './caller.ts';
+import { KIND_NEEDS, NEEDS, UNKNOWN, type Requirement } from './required-rights.ts';
+import { ADMIN, READ, WRITE, describeRights } from './rights.ts';
 
 /** A right that a call requires and the caller does not have. */
 export interface MissingRight {

@@ -3,11 +3,11 @@ import { setImmediate } from 'node:timers/promises';
 import { noBreakSpaceHint } from '@zkl/console/internal';
 import { yamlSteps } from '@zkl/console/syntax';
 import { findPathProblem } from '@zkl/wire';
-import { ServerError } from '../../base/errors/server-error.js';
-import { ANYONE, type Grant, type PathGrant } from './caller.js';
-import { CREDENTIAL_KINDS, Policy, type CredentialKind } from './policy.js';
-import { CLUSTER_RIGHT_NAMES, PATH_RIGHT_NAMES } from './rights.js';
-import { quoted, YamlReader, type YamlProblem, type YamlNode, type YamlScalar } from './yaml-reader.js';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { ANYONE, type Grant, type PathGrant } from './caller.ts';
+import { CREDENTIAL_KINDS, Policy, type CredentialKind } from './policy.ts';
+import { CLUSTER_RIGHT_NAMES, PATH_RIGHT_NAMES } from './rights.ts';
+import { quoted, YamlReader, type YamlProblem, type YamlNode, type YamlScalar } from './yaml-reader.ts';
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const TOKEN_HASH = /^sha256:[\da-f]{64}$/;

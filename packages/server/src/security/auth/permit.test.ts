@@ -1,15 +1,15 @@
 import { asCaller, CommandReader, encodeCommand, LEVEL_OF_CALLERS } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { silentLogger, type LogFields, type Logger } from '../../base/logging/logger.js';
-import { AuditLog } from '../audit-log.js';
-import { CallerStamper } from './prefix-writes-with-caller.js';
-import type { Trust } from './identify-caller.js';
-import { NEEDS } from './required-rights.js';
-import { Permit } from './permit.js';
-import { Policy } from './policy.js';
-import { Refusals } from './denied-call-tracker.js';
-import { CLOCK_TOLERANCE_MS, JwtVerifier } from './jwt-verifier.js';
-import { readToken, type PresentedToken } from './bearer-tokens.js';
+import { silentLogger, type LogFields, type Logger } from '../../base/logging/logger.ts';
+import { AuditLog } from '../audit-log.ts';
+import { CallerStamper } from './prefix-writes-with-caller.ts';
+import type { Trust } from './identify-caller.ts';
+import { NEEDS } from './required-rights.ts';
+import { Permit } from './permit.ts';
+import { Policy } from './policy.ts';
+import { Refusals } from './denied-call-tracker.ts';
+import { CLOCK_TOLERANCE_MS, JwtVerifier } from './jwt-verifier.ts';
+import { readToken, type PresentedToken } from './bearer-tokens.ts';
 
 beforeEach(() => void vi.useFakeTimers({ now: 1_000_000 }));
 afterEach(() => void vi.useRealTimers());

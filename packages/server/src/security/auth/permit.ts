@@ -1,23 +1,23 @@
 import { formatZxid, type Zxid } from '@zkl/consensus';
 import { KIND_SET_QUOTA, TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
-import type { AuditEntry, AuditLog } from '../audit-log.js';
-import { rejected, shownPath, type Failure } from '../../base/errors/request-failure.js';
-import { auditEntriesOf } from './audit-write.js';
-import { ANYONE } from './caller.js';
-import { identify, type Identity, type Origin, type Trust } from './identify-caller.js';
-import { PASSING_PROBLEMS } from './jwt-verifier.js';
+import type { AuditEntry, AuditLog } from '../audit-log.ts';
+import { rejected, shownPath, type Failure } from '../../base/errors/request-failure.ts';
+import { auditEntriesOf } from './audit-write.ts';
+import { ANYONE } from './caller.ts';
+import { identify, type Identity, type Origin, type Trust } from './identify-caller.ts';
+import { PASSING_PROBLEMS } from './jwt-verifier.ts';
 import {
   deletesWithoutAdmin,
   missingRight,
   missingRightForCommand,
   unwritableDepth,
   type MissingRight,
-} from './missing-rights.js';
-import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './required-rights.js';
-import type { Refusals } from './denied-call-tracker.js';
-import { hasMark, withMark, withoutMark } from './session-caller-mark.js';
-import { CLOCK_TOLERANCE_MS } from './jwt-verifier.js';
-import { readToken, type PresentedToken } from './bearer-tokens.js';
+} from './missing-rights.ts';
+import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './required-rights.ts';
+import type { Refusals } from './denied-call-tracker.ts';
+import { hasMark, withMark, withoutMark } from './session-caller-mark.ts';
+import { CLOCK_TOLERANCE_MS } from './jwt-verifier.ts';
+import { readToken, type PresentedToken } from './bearer-tokens.ts';
 
 /** The state that all permits of a server share. */
 export interface PermitIssuer {

@@ -1,9 +1,9 @@
-import type { Logger } from '../../base/logging/logger.js';
-import { isLoopback } from '../../options/parse-member-addresses.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { ANYONE } from './caller.js';
-import type { Policy, PolicyContent } from './policy.js';
-import { READ, WRITE } from './rights.js';
+import type { Logger } from '../../base/logging/logger.ts';
+import { isLoopback } from '../../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { ANYONE } from './caller.ts';
+import type { Policy, PolicyContent } from './policy.ts';
+import { READ, WRITE } from './rights.ts';
 
 /** Whether, and with which policy, a server restricts access. */
 export interface PolicyStatus {

@@ -1,4 +1,4 @@
-import { ANYONE, Caller, type ClusterGrant, type PathGrant } from './caller.js';
+import { ANYONE, Caller, type ClusterGrant, type PathGrant } from './caller.ts';
 
 export const CREDENTIAL_KINDS = ['certificate', 'token', 'subject'] as const;
 export type CredentialKind = (typeof CREDENTIAL_KINDS)[number];

@@ -1,6 +1,6 @@
 import { asCaller, HAS_WRITE_ID, LEVEL_OF_CALLERS, tagOf } from '@zkl/wire';
-import type { Caller } from './caller.js';
-import type { Permit } from './permit.js';
+import type { Caller } from './caller.ts';
+import type { Permit } from './permit.ts';
 
 /**
  * Prefixes the writes of one stream or request with the caller's name, which scopes their client

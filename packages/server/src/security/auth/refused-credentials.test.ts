@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RefusedCredentials } from './refused-credentials.js';
+import { RefusedCredentials } from './refused-credentials.ts';
 
 it('counts the refusals of the last 10 minutes, and names the last one', () => {
   vi.useFakeTimers();

@@ -2,7 +2,7 @@
 import { REGISTER_PATH } from '@zkl/state-machine';
 import * as w from '@zkl/wire';
 import { COMMAND_KINDS, type KindName } from '@zkl/wire/internal';
-import { ADMIN, EXISTS, READ, WRITE } from './rights.js';
+import { ADMIN, EXISTS, READ, WRITE } from './rights.ts';
 
 /** A requirement that does not depend on a path. These strings appear in error messages. */
 export type Need =

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
-import { CertificateError } from './certificate-error.js';
+import { CertificateError } from './certificate-error.ts';
 
 /** A subject alternative name. */
 export interface AltName {

@@ -3,10 +3,10 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { checkName } from './check-host-name.js';
-import { certificatesIn, certificateInfoOf } from './certificate-info.js';
-import { describeCertificates, ensureCertificate, writeAuthority, writeCertificate } from './index.js';
-import { signCertificate } from './sign-certificate.js';
+import { checkName } from './check-host-name.ts';
+import { certificatesIn, certificateInfoOf } from './certificate-info.ts';
+import { describeCertificates, ensureCertificate, writeAuthority, writeCertificate } from './index.ts';
+import { signCertificate } from './sign-certificate.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'zkl-certificates-'));
 afterAll(() => rm(folder, { recursive: true }));

@@ -1,7 +1,7 @@
 import { pemText } from '@zkl/wire';
-import { readTextFile } from '../../base/files/read-text-file.js';
-import { CertificateError } from './certificate-error.js';
-import { certificatesIn, certificateInfoOf, hasUse } from './certificate-info.js';
+import { readTextFile } from '../../base/files/read-text-file.ts';
+import { CertificateError } from './certificate-error.ts';
+import { certificatesIn, certificateInfoOf, hasUse } from './certificate-info.ts';
 
 /** A summary of a certificate for display. */
 export interface CertificateDescription {

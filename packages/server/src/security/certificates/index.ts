@@ -5,8 +5,8 @@
  * Only `@zkl/cli`, `@zkl/testing` and tests may import it. They require the exact version of the
  * server, so even a patch release may change it.
  */
-export { altNameOf } from './alt-names.js';
-export { CertificateError } from './certificate-error.js';
+export { altNameOf } from './alt-names.ts';
+export { CertificateError } from './certificate-error.ts';
 export {
   authorityFilesIn,
   ensureAuthority,
@@ -15,5 +15,5 @@ export {
   writeCertificate,
   type CertificateFiles,
   type WriteOptions,
-} from './certificate-files.js';
-export { describeCertificates } from './describe-certificates.js';
+} from './certificate-files.ts';
+export { describeCertificates } from './describe-certificates.ts';

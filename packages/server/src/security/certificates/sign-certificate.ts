@@ -1,7 +1,7 @@
 import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
 import type * as X509 from '@peculiar/x509';
-import type { AltName } from './alt-names.js';
-import { KEY_USAGES } from './certificate-info.js';
+import type { AltName } from './alt-names.ts';
+import { KEY_USAGES } from './certificate-info.ts';
 
 /** A PEM-encoded certificate and its private key. */
 export interface Pems {

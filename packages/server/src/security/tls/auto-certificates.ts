@@ -2,10 +2,10 @@ import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { LogStore } from '@zkl/consensus';
-import { authorityFilesIn, ensureAuthority, ensureCertificate } from '../certificates/certificate-files.js';
-import { ServerError } from '../../base/errors/server-error.js';
-import { toServerError } from '../../base/errors/to-server-error.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
+import { authorityFilesIn, ensureAuthority, ensureCertificate } from '../certificates/certificate-files.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
+import { toServerError } from '../../base/errors/to-server-error.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
 
 /**
  * Validity of the generated certificate. Apple systems reject server certificates that are valid

@@ -1,9 +1,9 @@
-import { ServerError } from '../../base/errors/server-error.js';
-import type { WatchedFiles } from '../../base/files/watched-files.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { NO_CA_FOR_PEERS } from '../../options/tls-options.js';
-import { findTlsProblems } from './find-tls-problems.js';
-import { tlsFiles } from './tls-files.js';
+import { ServerError } from '../../base/errors/server-error.ts';
+import type { WatchedFiles } from '../../base/files/watched-files.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { NO_CA_FOR_PEERS } from '../../options/tls-options.ts';
+import { findTlsProblems } from './find-tls-problems.ts';
+import { tlsFiles } from './tls-files.ts';
 
 /**
  * Validates the TLS files as a server does at startup, for `config check`. Returns the warnings.

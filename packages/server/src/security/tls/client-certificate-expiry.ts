@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { securityOf } from './socket-security.js';
+import { securityOf } from './socket-security.ts';
 
 const SWEEP_MS = 1_000;
 

@@ -1,10 +1,10 @@
-import { isRoot, isValidNow } from '../certificates/certificate-chain.js';
-import { hasUse } from '../certificates/certificate-info.js';
-import { checkName } from '../certificates/check-host-name.js';
-import { isWildcard } from '../../options/member-options.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { selfHandshake, type HandshakeOutcome } from './self-handshake.js';
-import type { TlsMaterial } from './tls-files.js';
+import { isRoot, isValidNow } from '../certificates/certificate-chain.ts';
+import { hasUse } from '../certificates/certificate-info.ts';
+import { checkName } from '../certificates/check-host-name.ts';
+import { isWildcard } from '../../options/member-options.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { selfHandshake, type HandshakeOutcome } from './self-handshake.ts';
+import type { TlsMaterial } from './tls-files.ts';
 
 /** Something that is wrong with the TLS files of a server. */
 export interface TlsProblem {

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { connect, createServer, type TLSSocket } from 'node:tls';
-import { optionsOf, verifyRemote, type TlsAcceptRules } from './tls-acceptor.js';
-import type { TlsMaterial } from './tls-files.js';
+import { optionsOf, verifyRemote, type TlsAcceptRules } from './tls-acceptor.ts';
+import type { TlsMaterial } from './tls-files.ts';
 
 /** What went wrong in a handshake. All fields are undefined if both sides accepted it. */
 export interface HandshakeOutcome {

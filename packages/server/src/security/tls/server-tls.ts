@@ -6,16 +6,16 @@
  */
 
 import type { Socket } from 'node:net';
-import type { Watched, WatchedFiles } from '../../base/files/watched-files.js';
-import type { Logger } from '../../base/logging/logger.js';
-import { ServerError } from '../../base/errors/server-error.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import { firstExpiryMs } from '../certificates/certificate-chain.js';
-import { CertifiedClients } from './client-certificate-expiry.js';
-import { findTlsProblems } from './find-tls-problems.js';
-import { securityOf } from './socket-security.js';
-import { TlsAcceptor, type TlsAcceptRules, type HandshakeResult } from './tls-acceptor.js';
-import { authorityExpiryMs, tlsFiles, type TlsMaterial } from './tls-files.js';
+import type { Watched, WatchedFiles } from '../../base/files/watched-files.ts';
+import type { Logger } from '../../base/logging/logger.ts';
+import { ServerError } from '../../base/errors/server-error.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
+import { firstExpiryMs } from '../certificates/certificate-chain.ts';
+import { CertifiedClients } from './client-certificate-expiry.ts';
+import { findTlsProblems } from './find-tls-problems.ts';
+import { securityOf } from './socket-security.ts';
+import { TlsAcceptor, type TlsAcceptRules, type HandshakeResult } from './tls-acceptor.ts';
+import { authorityExpiryMs, tlsFiles, type TlsMaterial } from './tls-files.ts';
 
 /**
  * Within this interval, each reason for a TLS failure is logged once, up to `REASONS_MAX` reasons.

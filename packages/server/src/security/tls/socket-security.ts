@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import type { CertificateInfo } from '../certificates/certificate-info.js';
+import type { CertificateInfo } from '../certificates/certificate-info.ts';
 
 /** The result of a connection's TLS handshake. It is fixed for the lifetime of the connection. */
 export interface SocketSecurity {

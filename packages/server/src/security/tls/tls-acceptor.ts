@@ -1,11 +1,11 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
-import { certificateInfoOf, hasUse } from '../certificates/certificate-info.js';
-import { whenFirstRecord } from './await-client-hello.js';
-import { HandshakeQueue } from './handshake-queue.js';
-import { markSecure } from './socket-security.js';
-import type { TlsMaterial } from './tls-files.js';
+import { certificateInfoOf, hasUse } from '../certificates/certificate-info.ts';
+import { whenFirstRecord } from './await-client-hello.ts';
+import { HandshakeQueue } from './handshake-queue.ts';
+import { markSecure } from './socket-security.ts';
+import type { TlsMaterial } from './tls-files.ts';
 
 /**
  * Timeouts for receiving the ClientHello, and then for the handshake, including its time in the

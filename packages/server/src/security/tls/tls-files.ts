@@ -1,10 +1,10 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { checkKeyPair, pemBlocks, pemText, readPrivateKey } from '@zkl/wire';
-import { chainOf, firstExpiryMs, isValidNow, type Chain } from '../certificates/certificate-chain.js';
-import { certificatesIn } from '../certificates/certificate-info.js';
-import type { FileGroup } from '../../base/files/watched-files.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
+import { chainOf, firstExpiryMs, isValidNow, type Chain } from '../certificates/certificate-chain.ts';
+import { certificatesIn } from '../certificates/certificate-info.ts';
+import type { FileGroup } from '../../base/files/watched-files.ts';
+import type { ServerOptions } from '../../options/resolve-options.ts';
 
 /** The server's certificate, key and trusted CAs, as loaded from their files. */
 export interface TlsMaterial {

@@ -1,5 +1,5 @@
-import { NO_JOBS } from '../../metrics/count-jobs.js';
-import type { MetricsSource } from '../../metrics/metrics.js';
+import { NO_JOBS } from '../../metrics/count-jobs.ts';
+import type { MetricsSource } from '../../metrics/metrics.ts';
 
 const zxid = { epoch: 1, counter: 7 };
 

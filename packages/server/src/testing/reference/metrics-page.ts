@@ -1,7 +1,7 @@
-import { EventMetrics } from '../../metrics/counters-and-histograms.js';
-import { ServerMetrics } from '../../metrics/metrics.js';
-import { idleMetrics } from './idle-metrics.js';
-import { markdownTable } from './markdown-table.js';
+import { EventMetrics } from '../../metrics/counters-and-histograms.ts';
+import { ServerMetrics } from '../../metrics/metrics.ts';
+import { idleMetrics } from './idle-metrics.ts';
+import { markdownTable } from './markdown-table.ts';
 
 /** Labels omitted from the table, because every metric (or every histogram) has them. */
 const COMMON_LABELS = new Set(['server_id', 'cluster_id', 'le']);

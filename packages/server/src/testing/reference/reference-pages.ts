@@ -6,9 +6,9 @@
 
 import { Code } from '@connectrpc/connect';
 import { ERROR_CODE_NAMES, ERROR_CODES } from '@zkl/state-machine';
-import { CONNECT_CODES } from '../../api/rpc/connect-error.js';
-import { describeOptions, variableOf } from '../../options/describe-options.js';
-import { markdownTable } from './markdown-table.js';
+import { CONNECT_CODES } from '../../api/rpc/connect-error.ts';
+import { describeOptions, variableOf } from '../../options/describe-options.ts';
+import { markdownTable } from './markdown-table.ts';
 
 /** Generates docs/reference/options.md from the options schema. */
 export function optionsPage(): string {

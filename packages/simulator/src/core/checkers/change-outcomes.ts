@@ -1,6 +1,6 @@
 import { formatZxid, type MemberList, type ServerId, type Zxid } from '@zkl/consensus';
-import type { Checker, CoreView } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker, CoreView } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * A membership change that is reported as committed has exactly the requested members at the

@@ -1,6 +1,6 @@
 import { endOf, formatZxid } from '@zkl/consensus';
-import type { Checker, CoreView } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker, CoreView } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * A block that any server has applied is never truncated from an intact log. A recovering member

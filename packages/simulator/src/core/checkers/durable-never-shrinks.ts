@@ -1,6 +1,6 @@
 import { compareZxid, formatZxid, minZxid, ZXID_ZERO, type ServerId, type Zxid } from '@zkl/consensus';
-import type { Checker } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * After a restart, a server still has every block that it had stored and knew to be committed, in

@@ -1,8 +1,8 @@
 import { endOf, ZXID_ZERO, type Block, type ServerId } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
-import { CoreCluster } from '../cluster.js';
-import { drawSettings } from '../settings.js';
-import { electableHasCommits } from './electable-has-commits.js';
+import { CoreCluster } from '../cluster.ts';
+import { drawSettings } from '../settings.ts';
+import { electableHasCommits } from './electable-has-commits.ts';
 
 function blockAfter(prev: Block | undefined, epoch: number, voters?: ServerId[][]): Block {
   const end = prev === undefined ? ZXID_ZERO : endOf(prev);

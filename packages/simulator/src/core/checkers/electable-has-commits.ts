@@ -1,8 +1,8 @@
 import { endOf, ZXID_ZERO } from '@zkl/consensus';
-import type { Checker, CoreView } from '../checker.js';
-import type { CoreServer } from '../server.js';
-import { ElectableLogs } from '../../shared/electable-logs.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker, CoreView } from '../checker.ts';
+import type { CoreServer } from '../server.ts';
+import { ElectableLogs } from '../../shared/electable-logs.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * If all servers crashed now, every server that could win the next election would have every

@@ -1,6 +1,6 @@
 import { compareZxid, formatZxid, type Zxid } from '@zkl/consensus';
-import type { Checker } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * A server stores its new current epoch only after the whole history of that epoch

@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Checker } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * `acceptedEpoch` and `currentEpoch` never decrease, on disk or in memory, and `currentEpoch` never

@@ -1,6 +1,6 @@
 import { endOf, formatZxid, type Block } from '@zkl/consensus';
-import type { Checker } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /** A server applies only blocks that a leader has proposed. */
 export function integrity(): Checker {

@@ -1,7 +1,7 @@
 import { compareZxid, endOf, formatZxid, ZXID_ZERO } from '@zkl/consensus';
-import type { Checker, CoreView } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
-import { isServingLeader } from '../workload.js';
+import type { Checker, CoreView } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
+import { isServingLeader } from '../workload.ts';
 
 /**
  * No acknowledged write is ever lost (ZAB's primary integrity): a leader that starts to serve has

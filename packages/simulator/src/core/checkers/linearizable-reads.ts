@@ -1,6 +1,6 @@
 import { compareZxid, formatZxid } from '@zkl/consensus';
-import type { Checker } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * A read sees every write that was committed or read anywhere before the read began, even if its

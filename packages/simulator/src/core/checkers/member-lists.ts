@@ -1,6 +1,6 @@
 import { compareZxid, endOf, formatZxid, sameZxid, ZXID_ZERO, type MemberList, type Zxid } from '@zkl/consensus';
-import type { Checker, CoreView } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker, CoreView } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * Every server uses the last member list in its own log. In every log the voters change only by

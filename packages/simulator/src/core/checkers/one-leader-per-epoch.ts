@@ -1,7 +1,7 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Checker } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
-import { isServingLeader } from '../workload.js';
+import type { Checker } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
+import { isServingLeader } from '../workload.ts';
 
 /** At most one server ever leads an epoch, even across restarts. */
 export function oneLeaderPerEpoch(): Checker {

@@ -1,6 +1,6 @@
 import { endOf, formatZxid } from '@zkl/consensus';
-import type { Checker, CoreView } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker, CoreView } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * Agreement and total order: of the blocks that any two servers have applied, one sequence is a

@@ -1,6 +1,6 @@
 import { endOf, follows, formatZxid, ZXID_ZERO } from '@zkl/consensus';
-import type { Checker, CoreView } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker, CoreView } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * Local primary order: a leader's proposals are applied in order, without gaps. Global primary

@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Checker } from '../checker.js';
-import { Violation } from '../../shared/violation.js';
+import type { Checker } from '../checker.ts';
+import { Violation } from '../../shared/violation.ts';
 
 /**
  * A server whose disk was lost or damaged does not lead until it has recovered a complete log and

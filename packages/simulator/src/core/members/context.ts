@@ -1,10 +1,10 @@
 import type { ChangeOutcome, MemberChange } from '@zkl/consensus';
 import type { EventQueue, Random } from '@zkl/testing/virtual-time';
-import type { Trace } from '../../shared/trace.js';
-import type { CoreServer } from '../server.js';
-import type { Settings } from '../settings.js';
-import type { MemberHistory } from '../member-history.js';
-import type { MemberSettings } from '../member-settings.js';
+import type { Trace } from '../../shared/trace.ts';
+import type { CoreServer } from '../server.ts';
+import type { Settings } from '../settings.ts';
+import type { MemberHistory } from '../member-history.ts';
+import type { MemberSettings } from '../member-settings.ts';
 
 /** The state shared by the components that simulate membership changes. */
 export interface MemberContext {

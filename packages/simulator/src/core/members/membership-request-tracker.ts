@@ -1,7 +1,7 @@
 import { compareZxid, Quorums, ZXID_ZERO, type MemberChange, type Ready, type ServerId } from '@zkl/consensus';
-import { Violation } from '../../shared/violation.js';
-import type { CoreServer } from '../server.js';
-import type { MemberContext } from './context.js';
+import { Violation } from '../../shared/violation.ts';
+import type { CoreServer } from '../server.ts';
+import type { MemberContext } from './context.ts';
 
 interface Request {
   readonly server: CoreServer;

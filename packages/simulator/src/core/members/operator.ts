@@ -1,9 +1,9 @@
 import { nextVoters, type ServerId } from '@zkl/consensus';
-import { UNITS_PER_TICK } from '../../shared/ticks.js';
-import type { CoreServer } from '../server.js';
-import { isServingLeader } from '../workload.js';
-import { Requests } from './membership-request-tracker.js';
-import type { MemberContext } from './context.js';
+import { UNITS_PER_TICK } from '../../shared/ticks.ts';
+import type { CoreServer } from '../server.ts';
+import { isServingLeader } from '../workload.ts';
+import { Requests } from './membership-request-tracker.ts';
+import type { MemberContext } from './context.ts';
 
 /**
  * Models the operator, and the parts of a real server that manage members. It asks leaders for

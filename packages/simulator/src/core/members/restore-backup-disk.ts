@@ -1,6 +1,6 @@
 import { endOf, type Block, type ServerId } from '@zkl/consensus';
-import { EMPTY_STATE, stateAfter } from '../disk.js';
-import type { CoreServer } from '../server.js';
+import { EMPTY_STATE, stateAfter } from '../disk.ts';
+import type { CoreServer } from '../server.ts';
 
 const RESTORED_EPOCH = 100;
 

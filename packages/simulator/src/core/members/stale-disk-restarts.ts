@@ -1,7 +1,7 @@
 import { hasForgotten, type ServerId } from '@zkl/consensus';
-import type { CoreDisk } from '../disk.js';
-import type { CoreServer } from '../server.js';
-import type { MemberContext } from './context.js';
+import type { CoreDisk } from '../disk.ts';
+import type { CoreServer } from '../server.ts';
+import type { MemberContext } from './context.ts';
 
 /** Copies disks, and restarts servers from those copies after they have become stale. */
 export class StaleCopies {

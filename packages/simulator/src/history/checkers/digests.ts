@@ -1,5 +1,5 @@
-import type { HistoryFault } from '../violations.js';
-import { formatZxidNumber, type DigestRecord, type HistoryRecord } from '../record.js';
+import type { HistoryFault } from '../violations.ts';
+import { formatZxidNumber, type DigestRecord, type HistoryRecord } from '../record.ts';
 
 /** The digest of the state at a zxid is the same on all servers. */
 export function* checkDigests(history: readonly HistoryRecord[]): Iterable<HistoryFault> {

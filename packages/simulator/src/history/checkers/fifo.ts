@@ -1,7 +1,7 @@
-import { describeRecord } from '../describe-record.js';
-import type { HistoryFault } from '../violations.js';
-import type { Placement } from '../infer-write-zxids.js';
-import { isAnswered, isCall, isRead, isUnknown, isWrite, type Call, type HistoryRecord } from '../record.js';
+import { describeRecord } from '../describe-record.ts';
+import type { HistoryFault } from '../violations.ts';
+import type { Placement } from '../infer-write-zxids.ts';
+import { isAnswered, isCall, isRead, isUnknown, isWrite, type Call, type HistoryRecord } from '../record.ts';
 
 type Placed = Call & { readonly zxid: number };
 

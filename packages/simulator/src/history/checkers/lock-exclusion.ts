@@ -1,6 +1,6 @@
-import { describeRecord } from '../describe-record.js';
-import type { HistoryFault } from '../violations.js';
-import { isAnswered, isWrite, type HistoryRecord, type HoldRecord, type WriteCall } from '../record.js';
+import { describeRecord } from '../describe-record.ts';
+import type { HistoryFault } from '../violations.ts';
+import { isAnswered, isWrite, type HistoryRecord, type HoldRecord, type WriteCall } from '../record.ts';
 
 /**
  * A lock never has more holders than it allows, according to the holders' own records. One holder

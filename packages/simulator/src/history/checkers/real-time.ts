@@ -1,7 +1,7 @@
-import { describeRecord } from '../describe-record.js';
-import type { HistoryFault } from '../violations.js';
-import { KnownZxids } from '../highest-zxid-timeline.js';
-import { isAnswered, isCall, isLinearizable, isWrite, type Call, type HistoryRecord } from '../record.js';
+import { describeRecord } from '../describe-record.ts';
+import type { HistoryFault } from '../violations.ts';
+import { KnownZxids } from '../highest-zxid-timeline.ts';
+import { isAnswered, isCall, isLinearizable, isWrite, type Call, type HistoryRecord } from '../record.ts';
 
 /**
  * A call's zxid is higher than any zxid that a response or a watch showed before the call began,

@@ -1,7 +1,7 @@
-import { describeRecord } from '../describe-record.js';
-import type { HistoryFault } from '../violations.js';
-import { isAnswered, isCall, isRead, type HistoryRecord, type SessionRecord } from '../record.js';
-import { witnessOf, type Item } from '../replay-on-model.js';
+import { describeRecord } from '../describe-record.ts';
+import type { HistoryFault } from '../violations.ts';
+import { isAnswered, isCall, isRead, type HistoryRecord, type SessionRecord } from '../record.ts';
+import { witnessOf, type Item } from '../replay-on-model.ts';
 
 /** A session whose end some response revealed, although the zxid of that end is unknown. */
 export interface SeenEnd {

@@ -1,6 +1,6 @@
-import { describeRecord } from '../describe-record.js';
-import type { HistoryFault } from '../violations.js';
-import { isAnswered, isWrite, type HistoryRecord, type WriteCall } from '../record.js';
+import { describeRecord } from '../describe-record.ts';
+import type { HistoryFault } from '../violations.ts';
+import { isAnswered, isWrite, type HistoryRecord, type WriteCall } from '../record.ts';
 
 /** Every write has a zxid of its own, even one that the cluster rejected when it applied it. */
 export function* checkUniqueZxids(history: readonly HistoryRecord[]): Iterable<HistoryFault> {

@@ -1,8 +1,8 @@
-import { describeRecord } from '../describe-record.js';
-import type { HistoryFault } from '../violations.js';
-import { formatZxidNumber, type HistoryRecord, type WatchedChange, type WatchRecord } from '../record.js';
-import { isDelivered } from '../watch-scope.js';
-import type { ModelChange } from '../tree-model.js';
+import { describeRecord } from '../describe-record.ts';
+import type { HistoryFault } from '../violations.ts';
+import { formatZxidNumber, type HistoryRecord, type WatchedChange, type WatchRecord } from '../record.ts';
+import { isDelivered } from '../watch-scope.ts';
+import type { ModelChange } from '../tree-model.ts';
 
 /** The changes that the replay of the writes found, against which watches are checked. */
 export interface KnownChanges {

@@ -1,14 +1,14 @@
-import type { NodeCheckerFactory } from '../checker.js';
-import { durableIsFound } from './durable-is-found.js';
-import { durableOnQuorum } from './durable-on-quorum.js';
-import { electableHasCommits } from './electable-has-commits.js';
-import { exactlyOnce } from './exactly-once.js';
-import { linearizableHistory } from './linearizable-history.js';
-import { memberListsMatchLog } from './member-lists-match-log.js';
-import { oneHistory } from './one-history.js';
-import { oneLeader } from './one-leader.js';
-import { readsAreHistory } from './reads-are-history.js';
-import { votersChangeJointly } from './voters-change-jointly.js';
+import type { NodeCheckerFactory } from '../checker.ts';
+import { durableIsFound } from './durable-is-found.ts';
+import { durableOnQuorum } from './durable-on-quorum.ts';
+import { electableHasCommits } from './electable-has-commits.ts';
+import { exactlyOnce } from './exactly-once.ts';
+import { linearizableHistory } from './linearizable-history.ts';
+import { memberListsMatchLog } from './member-lists-match-log.ts';
+import { oneHistory } from './one-history.ts';
+import { oneLeader } from './one-leader.ts';
+import { readsAreHistory } from './reads-are-history.ts';
+import { votersChangeJointly } from './voters-change-jointly.ts';
 
 /**
  * The checkers of every property that a simulation of consensus nodes must satisfy.

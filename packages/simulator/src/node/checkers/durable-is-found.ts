@@ -1,5 +1,5 @@
 import { compareZxid, formatZxid } from '@zkl/consensus';
-import type { NodeCheckerFactory } from '../checker.js';
+import type { NodeCheckerFactory } from '../checker.ts';
 
 /**
  * After a restart, a store recovers all blocks and epochs that it had reported as durable. If its

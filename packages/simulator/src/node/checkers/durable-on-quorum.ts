@@ -1,5 +1,5 @@
 import { endOf, formatZxid, type ServerId } from '@zkl/consensus';
-import type { NodeCheckerFactory } from '../checker.js';
+import type { NodeCheckerFactory } from '../checker.ts';
 
 /**
  * When a block is applied for the first time, it is on the disks of a quorum, as far as their

@@ -1,9 +1,9 @@
 import { endOf, ZXID_ZERO, type Block, type RecoveredLog } from '@zkl/consensus';
 import { expect, it } from 'vitest';
-import { DurableLog } from '../../shared/durability-tracker.js';
-import type { NodeView } from '../checker.js';
-import type { NodeServer } from '../server.js';
-import { electableHasCommits } from './electable-has-commits.js';
+import { DurableLog } from '../../shared/durability-tracker.ts';
+import type { NodeView } from '../checker.ts';
+import type { NodeServer } from '../server.ts';
+import { electableHasCommits } from './electable-has-commits.ts';
 
 const EPOCH = { acceptedEpoch: 1, currentEpoch: 1 };
 const BLOCK = { epoch: 1, firstCounter: 1, count: 1, prevEpoch: 0, prevCounter: 0 } as Block;

@@ -1,7 +1,7 @@
 import { endOf, Quorums } from '@zkl/consensus';
-import { ElectableLogs } from '../../shared/electable-logs.js';
-import type { NodeCheckerFactory } from '../checker.js';
-import type { NodeServer } from '../server.js';
+import { ElectableLogs } from '../../shared/electable-logs.ts';
+import type { NodeCheckerFactory } from '../checker.ts';
+import type { NodeServer } from '../server.ts';
 
 /**
  * By what the stores have reported as durable, every server that could win an election has every

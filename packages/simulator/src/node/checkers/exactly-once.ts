@@ -1,7 +1,7 @@
 import { endOf, formatZxid, splitOperations } from '@zkl/consensus';
 import { decodeCommand, type Result } from '@zkl/state-machine';
-import type { NodeCheckerFactory } from '../checker.js';
-import { sameResults } from '../../shared/committed-log.js';
+import type { NodeCheckerFactory } from '../checker.ts';
+import { sameResults } from '../../shared/committed-log.ts';
 
 /**
  * A write that is in the log more than once under the same write id always has its first result,

@@ -1,5 +1,5 @@
-import { checkHistory } from '../../history/check-history.js';
-import type { NodeCheckerFactory } from '../checker.js';
+import { checkHistory } from '../../history/check-history.ts';
+import type { NodeCheckerFactory } from '../checker.ts';
 
 /** The history that the clients saw is linearizable. */
 export const linearizableHistory: NodeCheckerFactory = (world) => ({

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { endOf, formatZxid, prevOf, ZXID_ZERO, type LoggedMemberList, type Zxid } from '@zkl/consensus';
-import { keyOf } from '../../shared/zxid-key.js';
-import type { NodeCheckerFactory } from '../checker.js';
-import type { NodeServer } from '../server.js';
+import { keyOf } from '../../shared/zxid-key.ts';
+import type { NodeCheckerFactory } from '../checker.ts';
+import type { NodeServer } from '../server.ts';
 
 /**
  * The member list that a server recovers or reports for a zxid is that of the last members block up

@@ -1,6 +1,6 @@
 import { endOf, formatZxid } from '@zkl/consensus';
-import type { NodeCheckerFactory } from '../checker.js';
-import { sameResults } from '../../shared/committed-log.js';
+import type { NodeCheckerFactory } from '../checker.ts';
+import { sameResults } from '../../shared/committed-log.ts';
 
 /**
  * All servers apply the same blocks, with the same results and state digests. A restored snapshot

@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import type { NodeCheckerFactory } from '../checker.js';
+import type { NodeCheckerFactory } from '../checker.ts';
 
 /** At most one server ever serves as the leader of an epoch. */
 export const oneLeader: NodeCheckerFactory = (world) => {

@@ -1,8 +1,8 @@
 import { formatZxid, splitOperations, type Zxid } from '@zkl/consensus';
 import { decodeCommand, type Command, type Result } from '@zkl/state-machine';
-import type { ReadCall } from '../../history/record.js';
-import { keyOf } from '../../shared/zxid-key.js';
-import type { NodeCheckerFactory } from '../checker.js';
+import type { ReadCall } from '../../history/record.ts';
+import { keyOf } from '../../shared/zxid-key.ts';
+import type { NodeCheckerFactory } from '../checker.ts';
 
 /** The state of one key. A missing znode has version -1, and an unwritten register version 0. */
 interface KeyState {

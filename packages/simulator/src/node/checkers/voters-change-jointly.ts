@@ -1,5 +1,5 @@
 import { endOf, formatZxid, type ServerId } from '@zkl/consensus';
-import type { NodeCheckerFactory } from '../checker.js';
+import type { NodeCheckerFactory } from '../checker.ts';
 
 /** In the committed log, the voters change only by joint consensus: old, old and new, new. */
 export const votersChangeJointly: NodeCheckerFactory = (world) => {

@@ -1,6 +1,6 @@
 import type { Status } from '@zkl/consensus';
-import type { Events } from '../drive-event-loop.js';
-import { Violation } from '../violation.js';
+import type { Events } from '../drive-event-loop.ts';
+import { Violation } from '../violation.ts';
 
 /** A liveness property that does not hold at the moment. */
 export type Problem = readonly [property: string, message: string];

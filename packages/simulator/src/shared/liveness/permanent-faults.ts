@@ -1,6 +1,6 @@
-import type { FaultContext, FaultyServer, Link } from '../faults.js';
-import type { Events } from '../drive-event-loop.js';
-import type { LivenessSettings, PermanentFault } from './settings.js';
+import type { FaultContext, FaultyServer, Link } from '../faults.ts';
+import type { Events } from '../drive-event-loop.ts';
+import type { LivenessSettings, PermanentFault } from './settings.ts';
 
 /** A hung disk never responds, a full one rejects writes, and a failing one ends the process. */
 export type DiskFault = 'hungDisk' | 'fullDisk' | 'failingDisk';

@@ -1,5 +1,5 @@
-import type { PlantedBug } from '../planted-bug.js';
-import { drawLiveness, type LivenessSettings } from './settings.js';
+import type { PlantedBug } from '../planted-bug.ts';
+import { drawLiveness, type LivenessSettings } from './settings.ts';
 
 const HUNG_FOLLOWER: LivenessSettings = {
   ...drawLiveness(1),

@@ -1,11 +1,11 @@
-import type { Bandwidths } from '../bandwidths.js';
-import type { FaultyServer, Link } from '../faults.js';
-import type { Events } from '../drive-event-loop.js';
-import { UNITS_PER_TICK } from '../ticks.js';
-import { Violation } from '../violation.js';
-import type { PermanentFaultContext } from './permanent-faults.js';
-import type { Scene } from './settings.js';
-import { Progress, STEP } from './expect-steady-service.js';
+import type { Bandwidths } from '../bandwidths.ts';
+import type { FaultyServer, Link } from '../faults.ts';
+import type { Events } from '../drive-event-loop.ts';
+import { UNITS_PER_TICK } from '../ticks.ts';
+import { Violation } from '../violation.ts';
+import type { PermanentFaultContext } from './permanent-faults.ts';
+import type { Scene } from './settings.ts';
+import { Progress, STEP } from './expect-steady-service.ts';
 
 /** What a level adds for the scenes. Its clients keep reading and writing throughout. */
 export interface SceneContext<V extends FaultyServer> extends PermanentFaultContext<V> {

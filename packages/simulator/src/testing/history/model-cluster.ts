@@ -6,9 +6,9 @@ import {
   type Command,
   type Result,
 } from '@zkl/state-machine';
-import type { ReadItem, SnapshotNode, WatchedChange } from '../../history/record.js';
-import { childPath } from '../../history/tree-model.js';
-import { zxidNumber, seenIn, toValue, toZxid } from './to-record.js';
+import type { ReadItem, SnapshotNode, WatchedChange } from '../../history/record.ts';
+import { childPath } from '../../history/tree-model.ts';
+import { zxidNumber, seenIn, toValue, toZxid } from './to-record.ts';
 
 const EPOCH = 3;
 

@@ -1,5 +1,5 @@
 import type { Random } from '@zkl/testing/virtual-time';
-import type { HistoryProperty } from '../../history/violations.js';
+import type { HistoryProperty } from '../../history/violations.ts';
 import {
   isAnswered,
   isCall,
@@ -8,7 +8,7 @@ import {
   type Call,
   type HistoryRecord,
   type WatchRecord,
-} from '../../history/record.js';
+} from '../../history/record.ts';
 
 /** A corruption of a valid history, and the property whose checker must detect it. */
 export interface PlantedAnomaly {

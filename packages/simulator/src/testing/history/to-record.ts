@@ -1,5 +1,5 @@
 import type { Command, Result, Stat, Zxid } from '@zkl/state-machine';
-import type { Compare, Step, StepResult, Value } from '../../history/record.js';
+import type { Compare, Step, StepResult, Value } from '../../history/record.ts';
 
 type TransactionCommand = Extract<Command, { kind: 'transaction' }>;
 type TransactionOperation = TransactionCommand['then'][number];

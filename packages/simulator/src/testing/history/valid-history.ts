@@ -1,8 +1,8 @@
 import { Random } from '@zkl/testing/virtual-time';
-import type { Compare, HistoryRecord, ReadItem, Step, WriteCall } from '../../history/record.js';
-import { isInScope } from '../../history/watch-scope.js';
-import { ModelCluster } from './model-cluster.js';
-import { answerOf, zxidNumber, toCompare, toOperation } from './to-record.js';
+import type { Compare, HistoryRecord, ReadItem, Step, WriteCall } from '../../history/record.ts';
+import { isInScope } from '../../history/watch-scope.ts';
+import { ModelCluster } from './model-cluster.ts';
+import { answerOf, zxidNumber, toCompare, toOperation } from './to-record.ts';
 
 /** The seed and the size of the correct history that {@link validHistory} generates. */
 export interface ValidHistoryOptions {

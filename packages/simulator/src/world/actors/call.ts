@@ -1,6 +1,6 @@
 import { isZklError } from '@zkl/client-sdk';
-import type { CallRecord, Effect, Seen } from '../checker-records.js';
-import type { WorldClient } from '../client.js';
+import type { CallRecord, Effect, Seen } from '../checker-records.ts';
+import type { WorldClient } from '../client.ts';
 
 /** The result of a successful client call. */
 export interface CallResult {

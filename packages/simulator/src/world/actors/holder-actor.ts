@@ -1,6 +1,6 @@
 import { isZklError, withLock, type Session } from '@zkl/client-sdk';
-import type { WorldClient } from '../client.js';
-import { openSession } from './session-actor.js';
+import type { WorldClient } from '../client.ts';
+import { openSession } from './session-actor.ts';
 
 /** On a client's slow link, the largest value delays several heartbeats. */
 const VALUE_BYTES_MAX = 8_000;

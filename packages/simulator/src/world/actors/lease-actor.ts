@@ -1,11 +1,11 @@
 import { create, type DescMessage, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
 import type { UnaryMethod, UnaryResult } from '@zkl/client-sdk/internal/channels';
 import { LockService, type AcquireResponse } from '@zkl/protocol';
-import type { WorldClient } from '../client.js';
-import type { LeaseSettings } from '../lease-settings.js';
-import type { Party } from '../network.js';
-import { SimulatedChannel } from '../simulated-channel.js';
-import { LOCK } from './session-actor.js';
+import type { WorldClient } from '../client.ts';
+import type { LeaseSettings } from '../lease-settings.ts';
+import type { Party } from '../network.ts';
+import { SimulatedChannel } from '../simulated-channel.ts';
+import { LOCK } from './session-actor.ts';
 
 const { acquire, renew, release } = LockService.method;
 const ATTEMPTS_MAX = 6;

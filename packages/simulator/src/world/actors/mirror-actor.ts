@@ -1,6 +1,6 @@
 import { isZklError } from '@zkl/client-sdk';
-import { textOf } from '../../shared/committed-log.js';
-import type { WorldClient } from '../client.js';
+import { textOf } from '../../shared/committed-log.ts';
+import type { WorldClient } from '../client.ts';
 
 /** Mirrors a subtree, and passes the mirror's content to the checkers after each change. */
 export async function mirrorActor(client: WorldClient): Promise<void> {

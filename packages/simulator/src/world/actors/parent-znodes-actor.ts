@@ -1,6 +1,6 @@
-import type { Step, TransactionCall } from '../../history/record.js';
-import type { WorldClient } from '../client.js';
-import { makeCall, type Plan } from './call.js';
+import type { Step, TransactionCall } from '../../history/record.ts';
+import type { WorldClient } from '../client.ts';
+import { makeCall, type Plan } from './call.ts';
 
 const ROUNDS_MAX = 20;
 /** Few paths, so that clients create and delete the same parents. Other actors use `/k1` too. */

@@ -1,9 +1,9 @@
 import type { Session, SessionOptions } from '@zkl/client-sdk';
 import { withPartitions, type OwnedPartition } from '@zkl/client-sdk/recipes/partitions';
 import { joinSignals, onAbort } from '@zkl/client-sdk/internal/signals';
-import type { WorldClient } from '../client.js';
-import { PARTITIONS_PATH, type PartitionSettings } from '../partition-settings.js';
-import type { WorkerRecord } from '../checker-records.js';
+import type { WorldClient } from '../client.ts';
+import { PARTITIONS_PATH, type PartitionSettings } from '../partition-settings.ts';
+import type { WorkerRecord } from '../checker-records.ts';
 
 const FAILURE = new Error('the handler fails on purpose');
 

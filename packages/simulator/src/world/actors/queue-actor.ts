@@ -1,6 +1,6 @@
 import { enqueue } from '@zkl/client-sdk/recipes/queue';
-import type { WorldClient } from '../client.js';
-import { attempt } from './call.js';
+import type { WorldClient } from '../client.ts';
+import { attempt } from './call.ts';
 
 const ROUNDS_MAX = 10;
 /** Few paths, so that clients and the leader's cleanup create and delete the same containers. */

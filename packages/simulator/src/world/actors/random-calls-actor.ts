@@ -1,8 +1,8 @@
 import { isZklError, type Calls, type Client, type ReadCallOptions, type Stat } from '@zkl/client-sdk';
-import { textOf } from '../../shared/committed-log.js';
-import type { CallRecord, Effect, Seen } from '../checker-records.js';
-import type { WorldClient } from '../client.js';
-import { makeCall, type Plan, type CallResult } from './call.js';
+import { textOf } from '../../shared/committed-log.ts';
+import type { CallRecord, Effect, Seen } from '../checker-records.ts';
+import type { WorldClient } from '../client.ts';
+import { makeCall, type Plan, type CallResult } from './call.ts';
 
 /** The most calls that one actor makes, so that a simulation stays short. */
 const CALLS_MAX = 60;

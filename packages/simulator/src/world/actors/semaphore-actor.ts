@@ -1,7 +1,7 @@
 import { isZklError, Semaphore, withPermit, type Held, type Session } from '@zkl/client-sdk';
-import type { WorldClient } from '../client.js';
-import { SEMAPHORE_PATH as PATH, type PermitSettings } from '../semaphore-settings.js';
-import { openSession } from './session-actor.js';
+import type { WorldClient } from '../client.ts';
+import { SEMAPHORE_PATH as PATH, type PermitSettings } from '../semaphore-settings.ts';
+import { openSession } from './session-actor.ts';
 
 const GAVE_UP = new Error('The caller has given up');
 

@@ -2,11 +2,11 @@ import { isZklError, type Session } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
-import { textOf } from '../../shared/committed-log.js';
-import type { WorldClient } from '../client.js';
-import { makeCall, type Plan } from './call.js';
-import { drawCall } from './random-calls-actor.js';
-import { watchActor } from './watch-actor.js';
+import { textOf } from '../../shared/committed-log.ts';
+import type { WorldClient } from '../client.ts';
+import { makeCall, type Plan } from './call.ts';
+import { drawCall } from './random-calls-actor.ts';
+import { watchActor } from './watch-actor.ts';
 
 const PARENT = '/e';
 export const LOCK = '/locks/a';

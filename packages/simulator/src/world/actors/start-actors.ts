@@ -1,16 +1,16 @@
-import type { WorldClient } from '../client.js';
-import { makeCall } from './call.js';
-import { holderActor } from './holder-actor.js';
-import { leaseActor } from './lease-actor.js';
-import { mirrorActor } from './mirror-actor.js';
-import { parentsActor } from './parent-znodes-actor.js';
-import { partitionsActor, stopWorkers } from './partitions-actor.js';
-import { queueActor } from './queue-actor.js';
-import { limitActor, permitsActor } from './semaphore-actor.js';
-import { sessionActor } from './session-actor.js';
-import { ttlActor } from './ttl-actor.js';
-import { watchActor } from './watch-actor.js';
-import { callsActor, prepare, sequentialPlan } from './random-calls-actor.js';
+import type { WorldClient } from '../client.ts';
+import { makeCall } from './call.ts';
+import { holderActor } from './holder-actor.ts';
+import { leaseActor } from './lease-actor.ts';
+import { mirrorActor } from './mirror-actor.ts';
+import { parentsActor } from './parent-znodes-actor.ts';
+import { partitionsActor, stopWorkers } from './partitions-actor.ts';
+import { queueActor } from './queue-actor.ts';
+import { limitActor, permitsActor } from './semaphore-actor.ts';
+import { sessionActor } from './session-actor.ts';
+import { ttlActor } from './ttl-actor.ts';
+import { watchActor } from './watch-actor.ts';
+import { callsActor, prepare, sequentialPlan } from './random-calls-actor.ts';
 
 /** Starts the concurrent actors that make up a simulated client's workload. */
 export function startActors(client: WorldClient): void {

@@ -1,6 +1,6 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import type { WorldClient } from '../client.js';
-import { attempt } from './call.js';
+import type { WorldClient } from '../client.ts';
+import { attempt } from './call.ts';
 
 const PARENT = '/ttl';
 const ROUNDS_MAX = 12;

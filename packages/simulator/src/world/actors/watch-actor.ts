@@ -6,8 +6,8 @@ import {
   type WatchOptions,
   type WatchStep,
 } from '@zkl/client-sdk';
-import type { WorldClient } from '../client.js';
-import type { WatchRecord } from '../checker-records.js';
+import type { WorldClient } from '../client.ts';
+import type { WatchRecord } from '../checker-records.ts';
 
 /** A watch buffer of this size never fills, because no run writes that much. */
 const WATCH_BYTES_ENOUGH = 1 << 20;

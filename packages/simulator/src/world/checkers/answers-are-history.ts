@@ -1,5 +1,5 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { CallRecord, Seen } from '../checker-records.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { CallRecord, Seen } from '../checker-records.ts';
 
 /**
  * Every response matches the committed log at its zxid: both the effects that a write reports and

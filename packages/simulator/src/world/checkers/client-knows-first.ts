@@ -1,4 +1,4 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
 
 /**
  * A client considers its session expired, by its own clock, before the cluster expires the session.

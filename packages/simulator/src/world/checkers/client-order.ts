@@ -1,5 +1,5 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { CallRecord } from '../checker-records.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { CallRecord } from '../checker-records.ts';
 
 /**
  * The calls on one stream take effect in the order in which they were made: a call sees all earlier

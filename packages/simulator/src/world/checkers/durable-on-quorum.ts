@@ -1,7 +1,7 @@
 import { endOf, formatZxid, type ServerId } from '@zkl/consensus';
-import { keyOf } from '../../shared/zxid-key.js';
-import type { WorldChecker, WorldView } from '../checker.js';
-import { describeList, isMajority } from '../member-list-tracker.js';
+import { keyOf } from '../../shared/zxid-key.ts';
+import type { WorldChecker, WorldView } from '../checker.ts';
+import { describeList, isMajority } from '../member-list-tracker.ts';
 
 /** A block is applied only after a majority of each voter set in effect has stored it. */
 export function durableOnQuorum(world: WorldView): WorldChecker {

@@ -1,4 +1,4 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
 
 /** An ephemeral znode is created only by an open session, and none outlives its session. */
 export function ephemeralsLiveWithSessions(world: WorldView): WorldChecker {

@@ -1,7 +1,7 @@
 import { endOf, formatZxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { WorldChecker, WorldView } from '../checker.js';
-import type { WorldServer } from '../server.js';
+import type { WorldChecker, WorldView } from '../checker.ts';
+import type { WorldServer } from '../server.ts';
 
 /**
  * After each block and each restored snapshot, a server's state has the same digest as the

@@ -1,5 +1,5 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { WatchRecord } from '../checker-records.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { WatchRecord } from '../checker-records.ts';
 
 /**
  * On one stream, a client never sees new data before the watch event for it. When a response has

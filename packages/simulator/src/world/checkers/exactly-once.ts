@@ -1,8 +1,8 @@
-import type { Change } from '../../shared/committed-log.js';
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import { PARTITIONS_PATH } from '../partition-settings.js';
-import { SEMAPHORE_PATH } from '../semaphore-settings.js';
-import type { CallRecord } from '../checker-records.js';
+import type { Change } from '../../shared/committed-log.ts';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import { PARTITIONS_PATH } from '../partition-settings.ts';
+import { SEMAPHORE_PATH } from '../semaphore-settings.ts';
+import type { CallRecord } from '../checker-records.ts';
 
 /**
  * A successful write is in the committed log exactly once, at the zxid of its response. A write

@@ -1,4 +1,4 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
 
 /**
  * No holder relies on a session or a lease beyond the leader's deadline for it. A wrong extension

@@ -1,5 +1,5 @@
-import { checkHistory } from '../../history/check-history.js';
-import type { WorldChecker, WorldView } from '../checker.js';
+import { checkHistory } from '../../history/check-history.ts';
+import type { WorldChecker, WorldView } from '../checker.ts';
 
 /** A low limit for the linearizability search, because other checkers use the committed log. */
 const SEARCH_WORK_MAX = 200_000;

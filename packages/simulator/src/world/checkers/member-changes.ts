@@ -1,6 +1,6 @@
 import type { MemberList } from '@zkl/consensus';
-import type { WorldChecker, WorldView } from '../checker.js';
-import { describeList } from '../member-list-tracker.js';
+import type { WorldChecker, WorldView } from '../checker.ts';
+import { describeList } from '../member-list-tracker.ts';
 
 /**
  * No two data directories have the same server id. The cluster does not lower the number of voters

@@ -1,4 +1,4 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
 
 /** After each change, a mirror equals the committed state of its subtree at the mirror's zxid. */
 export function mirrorIsState(world: WorldView): WorldChecker {

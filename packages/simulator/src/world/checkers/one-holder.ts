@@ -1,5 +1,5 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { HoldRecord } from '../checker-records.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { HoldRecord } from '../checker-records.ts';
 
 /**
  * Whether an operator deleted the holder's queue entry together with the lock's znode. The holder

@@ -1,5 +1,5 @@
-import type { WorldChecker } from '../checker.js';
-import type { WorkerRecord } from '../checker-records.js';
+import type { WorldChecker } from '../checker.ts';
+import type { WorkerRecord } from '../checker-records.ts';
 
 /**
  * After the faults have ended, every partition that a running worker lists gets one owner, and the

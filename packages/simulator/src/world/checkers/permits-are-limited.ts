@@ -1,6 +1,6 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { HoldRecord } from '../checker-records.js';
-import { SEMAPHORE_PATH } from '../semaphore-settings.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { HoldRecord } from '../checker-records.ts';
+import { SEMAPHORE_PATH } from '../semaphore-settings.ts';
 
 /**
  * The holders that consider their permits held weigh no more than the largest limit of their

@@ -1,5 +1,5 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { CallRecord } from '../checker-records.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { CallRecord } from '../checker-records.ts';
 
 /**
  * Linearizability across all keys: the zxid of a write or a linearizable read is not lower than

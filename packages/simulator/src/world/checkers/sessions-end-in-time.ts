@@ -1,4 +1,4 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
 
 /** Once the cluster has converged, a session is open exactly if its client considers it open. */
 export function sessionsEndInTime(world: WorldView): WorldChecker {

@@ -1,6 +1,6 @@
 import { endOf, formatZxid } from '@zkl/consensus';
 import { LEVEL_OF_CLOCK_STEPS } from '@zkl/wire/internal';
-import type { WorldChecker, WorldView } from '../checker.js';
+import type { WorldChecker, WorldView } from '../checker.ts';
 
 /** From feature level 6 on, writes get the time of the leader's clock, also after it went back. */
 export function timeFollowsLeader(world: WorldView): WorldChecker {

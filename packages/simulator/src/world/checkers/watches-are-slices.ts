@@ -1,7 +1,7 @@
 import type { ChangeEvent, ResetEvent } from '@zkl/client-sdk';
-import { textOf, type Change } from '../../shared/committed-log.js';
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { WatchRecord } from '../checker-records.js';
+import { textOf, type Change } from '../../shared/committed-log.ts';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { WatchRecord } from '../checker-records.ts';
 
 /**
  * A watch delivers a contiguous slice of the committed log: every change in its scope, once, in

@@ -1,6 +1,6 @@
 import { ERROR } from '@zkl/zookeeper/testing';
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import { valuesOf, type ConnectionRecord } from '../zookeeper-records.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import { valuesOf, type ConnectionRecord } from '../zookeeper-records.ts';
 
 /**
  * On a ZooKeeper connection, responses come in request order, except for pings, and their zxids

@@ -1,5 +1,5 @@
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { ConnectionRecord } from '../zookeeper-records.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { ConnectionRecord } from '../zookeeper-records.ts';
 
 /**
  * A ZooKeeper client is told "expired" only of a session that has ended or is ending: on an

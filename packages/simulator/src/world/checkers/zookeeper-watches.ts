@@ -1,7 +1,7 @@
 import { EVENT } from '@zkl/zookeeper/testing';
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import type { ConnectionRecord, ZooKeeperSessionRecord } from '../zookeeper-records.js';
-import { isPersistent, triggers, WatchSet, type Watch } from '../zookeeper/watch-set.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import type { ConnectionRecord, ZooKeeperSessionRecord } from '../zookeeper-records.ts';
+import { isPersistent, triggers, WatchSet, type Watch } from '../zookeeper/watch-set.ts';
 
 /** How far the events of a ZooKeeper watch have been checked against the committed log. */
 interface Progress {

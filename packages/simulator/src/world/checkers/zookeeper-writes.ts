@@ -1,6 +1,6 @@
 import { ERROR } from '@zkl/zookeeper/testing';
-import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
-import { valuesOf, type ConnectionRecord, type RequestRecord } from '../zookeeper-records.js';
+import { showZxid, type WorldChecker, type WorldView } from '../checker.ts';
+import { valuesOf, type ConnectionRecord, type RequestRecord } from '../zookeeper-records.ts';
 
 /**
  * The writes of a ZooKeeper session take effect in the order of their requests, and none of an old

@@ -1,18 +1,18 @@
-import type { Events } from '../../shared/drive-event-loop.js';
-import { reuseEpoch } from './reused-epoch.js';
-import { copyWrongState } from './copied-diverged-state.js';
-import { outlastDeadSession } from './dead-session.js';
-import type { ScenarioContext } from './final-scenario.js';
-import { giveUpWrites } from './given-up-writes.js';
-import { handWorkOn } from './writes-before-handover.js';
-import { pauseTogether } from './long-write.js';
-import { returnReplacedDirectory } from './replaced-directory.js';
-import { restoreTwice } from './restored-twice.js';
-import { rollBack } from './data-directory-rollback.js';
-import { loseDiskBesideEmptyServers } from './second-bootstrap.js';
-import type { WorldSettings } from '../settings.js';
-import { contendWithSlowClient } from './slow-client.js';
-import { cutOffWatch } from './stale-watch.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { reuseEpoch } from './reused-epoch.ts';
+import { copyWrongState } from './copied-diverged-state.ts';
+import { outlastDeadSession } from './dead-session.ts';
+import type { ScenarioContext } from './final-scenario.ts';
+import { giveUpWrites } from './given-up-writes.ts';
+import { handWorkOn } from './writes-before-handover.ts';
+import { pauseTogether } from './long-write.ts';
+import { returnReplacedDirectory } from './replaced-directory.ts';
+import { restoreTwice } from './restored-twice.ts';
+import { rollBack } from './data-directory-rollback.ts';
+import { loseDiskBesideEmptyServers } from './second-bootstrap.ts';
+import type { WorldSettings } from '../settings.ts';
+import { contendWithSlowClient } from './slow-client.ts';
+import { cutOffWatch } from './stale-watch.ts';
 
 /** With storage limits below this sum, a few dozen writes purge the log. */
 const PURGED_SOON_BYTES = 20_000;

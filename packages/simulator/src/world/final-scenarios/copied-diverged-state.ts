@@ -1,6 +1,6 @@
-import type { Events } from '../../shared/drive-event-loop.js';
-import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
-import type { WorldServer } from '../server.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.ts';
+import type { WorldServer } from '../server.ts';
 
 const VALUE = 'x'.repeat(500);
 const SNAPSHOT_AFTER_MS = [200, 1_000] as const;

@@ -1,8 +1,8 @@
 import type { Mirror } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import type { Events } from '../../shared/drive-event-loop.js';
-import { run, UNCHECKED, type ScenarioContext } from './final-scenario.js';
-import type { RollbackSettings } from '../settings.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { run, UNCHECKED, type ScenarioContext } from './final-scenario.ts';
+import type { RollbackSettings } from '../settings.ts';
 
 const PATH = '/rollback';
 const LOCK = '/rollback-lock';

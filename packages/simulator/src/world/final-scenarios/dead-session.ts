@@ -1,7 +1,7 @@
 import { isZklError } from '@zkl/client-sdk';
-import type { Events } from '../../shared/drive-event-loop.js';
-import { asClient, untilHighestLevel, type ScenarioContext } from './final-scenario.js';
-import type { WorldServer } from '../server.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { asClient, untilHighestLevel, type ScenarioContext } from './final-scenario.ts';
+import type { WorldServer } from '../server.ts';
 
 /**
  * The bound, in session timeouts of time with a leader. The first term may count for nothing, and

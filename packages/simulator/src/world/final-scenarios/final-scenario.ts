@@ -1,12 +1,12 @@
 import { isZklError } from '@zkl/client-sdk';
 import type { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
-import type { CommittedLog } from '../../shared/committed-log.js';
-import type { Events } from '../../shared/drive-event-loop.js';
-import type { WorldClient } from '../client.js';
-import type { WorldNetwork } from '../network.js';
-import type { WorldServer } from '../server.js';
-import type { WorldSettings } from '../settings.js';
+import type { CommittedLog } from '../../shared/committed-log.ts';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import type { WorldClient } from '../client.ts';
+import type { WorldNetwork } from '../network.ts';
+import type { WorldServer } from '../server.ts';
+import type { WorldSettings } from '../settings.ts';
 
 /**
  * The parts of the simulation that a final scenario uses. A final scenario runs after all other

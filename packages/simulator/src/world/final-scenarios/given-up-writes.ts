@@ -5,13 +5,13 @@
  */
 import * as zkl from '@zkl/client-sdk';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import type { Events } from '../../shared/drive-event-loop.js';
-import { makeCall } from '../actors/call.js';
-import { showZxid } from '../checker.js';
-import type { WorldClient } from '../client.js';
-import { run, type ScenarioContext } from './final-scenario.js';
-import { during, RECIPES, start, TIMEOUT_MS, type Participant, type Use } from './handover-recipes.js';
-import type { Wire } from '../network.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { makeCall } from '../actors/call.ts';
+import { showZxid } from '../checker.ts';
+import type { WorldClient } from '../client.ts';
+import { run, type ScenarioContext } from './final-scenario.ts';
+import { during, RECIPES, start, TIMEOUT_MS, type Participant, type Use } from './handover-recipes.ts';
+import type { Wire } from '../network.ts';
 
 const LATER_WRITE_ROUNDS = 3;
 /** Above the slots of all other clients, whose values and connections must differ from these. */

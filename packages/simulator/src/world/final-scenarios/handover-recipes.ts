@@ -1,5 +1,5 @@
 import * as zkl from '@zkl/client-sdk';
-import type { WorldClient } from '../client.js';
+import type { WorldClient } from '../client.ts';
 
 /** So far above the delays of a scenario that no wait reaches its bound, and no write times out. */
 export const TIMEOUT_MS = 20_000;

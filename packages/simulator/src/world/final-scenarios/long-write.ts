@@ -1,6 +1,6 @@
-import type { Events } from '../../shared/drive-event-loop.js';
-import { run, type ScenarioContext } from './final-scenario.js';
-import type { WorldServer } from '../server.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { run, type ScenarioContext } from './final-scenario.ts';
+import type { WorldServer } from '../server.ts';
 
 /** With each of the small budgets, deleting this many znodes is a long write. */
 const ZNODES = 40;

@@ -1,6 +1,6 @@
-import type { Events } from '../../shared/drive-event-loop.js';
-import { asClient, UNCHECKED, untilHighestLevel, write, type ScenarioContext } from './final-scenario.js';
-import type { WorldServer } from '../server.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { asClient, UNCHECKED, untilHighestLevel, write, type ScenarioContext } from './final-scenario.ts';
+import type { WorldServer } from '../server.ts';
 
 /**
  * A final scenario in which a replaced data directory must not hide an acknowledged write.

@@ -1,9 +1,9 @@
 import { hasClockGrown, restoreEpoch } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { Events } from '../../shared/drive-event-loop.js';
-import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
-import { restoredDisk } from '../restored-disk.js';
-import type { WorldServer } from '../server.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.ts';
+import { restoredDisk } from '../restored-disk.ts';
+import type { WorldServer } from '../server.ts';
 
 const WEEK_MS = 7 * 86_400_000;
 /** The time between two restores. The shortest is the default wait of the first one. */

@@ -1,6 +1,6 @@
-import type { Events } from '../../shared/drive-event-loop.js';
-import { UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
-import type { WorldServer } from '../server.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { UNCHECKED, write, type ScenarioContext } from './final-scenario.ts';
+import type { WorldServer } from '../server.ts';
 
 const POLL_MS = 20;
 const POLLS_MAX = 150;

@@ -1,7 +1,7 @@
-import type { Link } from '../../shared/faults.js';
-import type { Events } from '../../shared/drive-event-loop.js';
-import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
-import type { WorldServer } from '../server.js';
+import type { Link } from '../../shared/faults.ts';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.ts';
+import type { WorldServer } from '../server.ts';
 
 /** Enough for an empty server to start, be dialled, ask its peers again, and store the result. */
 const MEETING_MS = 3_000;

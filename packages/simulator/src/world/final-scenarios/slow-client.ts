@@ -1,9 +1,9 @@
 import { isZklError, type Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import type { Events } from '../../shared/drive-event-loop.js';
-import { TICK_MS } from '../../shared/ticks.js';
-import type { WorldClient } from '../client.js';
-import { run, untilHighestLevel, type ScenarioContext } from './final-scenario.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { TICK_MS } from '../../shared/ticks.ts';
+import type { WorldClient } from '../client.ts';
+import { run, untilHighestLevel, type ScenarioContext } from './final-scenario.ts';
 
 /** The longest time for which a slow client may keep a lock from others, in session timeouts. */
 const HANDOVER_TIMEOUTS_MAX = 2.5;

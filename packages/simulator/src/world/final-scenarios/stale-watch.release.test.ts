@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runWorldSeed } from '../simulation-level.js';
+import { runWorldSeed } from '../simulation-level.ts';
 
 const QUIET = {
   clients: 1,

@@ -1,7 +1,7 @@
-import type { Events } from '../../shared/drive-event-loop.js';
-import { run, write, type ScenarioContext } from './final-scenario.js';
-import type { WorldServer } from '../server.js';
-import type { StaleWatchSettings } from '../stale-watch-settings.js';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { run, write, type ScenarioContext } from './final-scenario.ts';
+import type { WorldServer } from '../server.ts';
+import type { StaleWatchSettings } from '../stale-watch-settings.ts';
 
 /** A client that only listens pings its server after 12 s, and waits 5 s for the response. */
 const CLIENT_NOTICES_MS = 17_000;

@@ -1,8 +1,8 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import { textOf } from '../../shared/committed-log.js';
-import type { Events } from '../../shared/drive-event-loop.js';
-import { run, type ScenarioContext } from './final-scenario.js';
-import { RECIPES, start, TIMEOUT_MS, type Participant } from './handover-recipes.js';
+import { textOf } from '../../shared/committed-log.ts';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { run, type ScenarioContext } from './final-scenario.ts';
+import { RECIPES, start, TIMEOUT_MS, type Participant } from './handover-recipes.ts';
 
 const ROUNDS = 4;
 const WRITES_MAX = 4;

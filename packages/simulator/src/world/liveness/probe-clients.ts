@@ -1,7 +1,7 @@
 /** The clients of the liveness mode. Each uses one feature without end, and shows its progress. */
 import { isZklError, type Mirror, type Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import type { WorldClient } from '../client.js';
+import type { WorldClient } from '../client.ts';
 
 const COUNTER = '/counter';
 const LARGE = '/large';

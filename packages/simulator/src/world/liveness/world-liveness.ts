@@ -1,15 +1,15 @@
 import { compareZxid, DEFAULT_TIMING, sameZxid, type NodeStatus } from '@zkl/consensus';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import { PermanentFaults, type DiskFault, type PermanentFaultContext } from '../../shared/liveness/permanent-faults.js';
-import { Scenes } from '../../shared/liveness/scripted-fault-scenes.js';
-import type { Scene } from '../../shared/liveness/settings.js';
-import { expectSteadyService, mayQueue, Progress, type Problem } from '../../shared/liveness/expect-steady-service.js';
-import type { Events } from '../../shared/drive-event-loop.js';
-import { Violation } from '../../shared/violation.js';
-import type { WorldClient } from '../client.js';
-import type { WorldNetwork } from '../network.js';
-import type { WorldServer } from '../server.js';
-import type { WorldSettings } from '../settings.js';
+import { PermanentFaults, type DiskFault, type PermanentFaultContext } from '../../shared/liveness/permanent-faults.ts';
+import { Scenes } from '../../shared/liveness/scripted-fault-scenes.ts';
+import type { Scene } from '../../shared/liveness/settings.ts';
+import { expectSteadyService, mayQueue, Progress, type Problem } from '../../shared/liveness/expect-steady-service.ts';
+import type { Events } from '../../shared/drive-event-loop.ts';
+import { Violation } from '../../shared/violation.ts';
+import type { WorldClient } from '../client.ts';
+import type { WorldNetwork } from '../network.ts';
+import type { WorldServer } from '../server.ts';
+import type { WorldSettings } from '../settings.ts';
 import {
   startContender,
   startFlood,
@@ -20,7 +20,7 @@ import {
   type Contender,
   type Watcher,
   type Writer,
-} from './probe-clients.js';
+} from './probe-clients.ts';
 
 type OwnParts = 'electionTimeout' | 'isQuorum' | 'crash' | 'restart' | 'slowDownDisk' | 'breakDisk';
 

@@ -1,10 +1,10 @@
 import type { Random } from '@zkl/testing/virtual-time';
-import type { Trace } from '../../shared/trace.js';
-import type { WorldClient } from '../client.js';
-import type { WorldServer } from '../server.js';
-import type { WorldSettings } from '../settings.js';
-import type { MemberLists } from '../member-list-tracker.js';
-import type { WorldMemberSettings } from '../member-settings.js';
+import type { Trace } from '../../shared/trace.ts';
+import type { WorldClient } from '../client.ts';
+import type { WorldServer } from '../server.ts';
+import type { WorldSettings } from '../settings.ts';
+import type { MemberLists } from '../member-list-tracker.ts';
+import type { WorldMemberSettings } from '../member-settings.ts';
 
 /** The state shared by the components that simulate membership changes. */
 export interface MemberContext {

@@ -1,8 +1,8 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import type { WorldServer } from '../server.js';
-import { addressOf } from '../common-server-options.js';
-import type { Placement } from '../member-options.js';
-import type { MemberContext } from './context.js';
+import type { WorldServer } from '../server.ts';
+import { addressOf } from '../common-server-options.ts';
+import type { Placement } from '../member-options.ts';
+import type { MemberContext } from './context.ts';
 
 /** A leader appends a new voter set at most one election timeout after its trial block. */
 const TRIAL_ELECTIONS = 2;

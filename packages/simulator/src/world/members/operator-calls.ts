@@ -1,8 +1,8 @@
 import { isZklError, type Client } from '@zkl/client-sdk';
 import type { ServerId } from '@zkl/consensus';
-import type { WorldServer } from '../server.js';
-import { describeList } from '../member-list-tracker.js';
-import type { MemberContext } from './context.js';
+import type { WorldServer } from '../server.ts';
+import { describeList } from '../member-list-tracker.ts';
+import type { MemberContext } from './context.ts';
 
 /** Makes the operator's calls, one at a time, and checks what their results promise. */
 export class Requests {

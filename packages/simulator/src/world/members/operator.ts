@@ -1,13 +1,13 @@
 import { nextVoters, type Member, type MemberList } from '@zkl/consensus';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import type { WorldServer } from '../server.js';
-import { addressOf } from '../common-server-options.js';
-import { Machines } from './machines.js';
-import { describeList } from '../member-list-tracker.js';
-import { Requests } from './operator-calls.js';
-import { RollingReplacement } from './rolling-replacement.js';
-import type { MemberAction } from '../member-settings.js';
-import type { MemberContext } from './context.js';
+import type { WorldServer } from '../server.ts';
+import { addressOf } from '../common-server-options.ts';
+import { Machines } from './machines.ts';
+import { describeList } from '../member-list-tracker.ts';
+import { Requests } from './operator-calls.ts';
+import { RollingReplacement } from './rolling-replacement.ts';
+import type { MemberAction } from '../member-settings.ts';
+import type { MemberContext } from './context.ts';
 
 const POLL_UNITS = 50 * UNITS_PER_MS;
 

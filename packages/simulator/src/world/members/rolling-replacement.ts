@@ -1,9 +1,9 @@
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
-import type { WorldServer } from '../server.js';
-import type { MemberContext } from './context.js';
-import type { Machines } from './machines.js';
-import { describeList } from '../member-list-tracker.js';
-import { DEFAULT_GRACE_MS, type RollingSettings } from '../member-settings.js';
+import type { WorldServer } from '../server.ts';
+import type { MemberContext } from './context.ts';
+import type { Machines } from './machines.ts';
+import { describeList } from '../member-list-tracker.ts';
+import { DEFAULT_GRACE_MS, type RollingSettings } from '../member-settings.ts';
 
 /**
  * Models an autoscaling group, which knows nothing about votes: it starts a server, waits until all

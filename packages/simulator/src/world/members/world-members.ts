@@ -2,13 +2,13 @@ import type { Block, LogWrite, MemberList } from '@zkl/consensus';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_OF_MEMBERS } from '@zkl/wire';
-import type { CommittedLog } from '../../shared/committed-log.js';
-import { restoredDisk, snapshotOf } from '../restored-disk.js';
-import type { WorldServer } from '../server.js';
-import type { WorldSettings } from '../settings.js';
-import { describeList, MemberLists } from '../member-list-tracker.js';
-import { Operator } from './operator.js';
-import type { MemberContext } from './context.js';
+import type { CommittedLog } from '../../shared/committed-log.ts';
+import { restoredDisk, snapshotOf } from '../restored-disk.ts';
+import type { WorldServer } from '../server.ts';
+import type { WorldSettings } from '../settings.ts';
+import { describeList, MemberLists } from '../member-list-tracker.ts';
+import { Operator } from './operator.ts';
+import type { MemberContext } from './context.ts';
 
 type Given = Omit<MemberContext, 'random' | 'lists' | 'mayChange' | 'isScaled'> & {
   readonly committed: CommittedLog;

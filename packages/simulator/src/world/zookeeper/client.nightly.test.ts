@@ -1,6 +1,6 @@
 import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
-import { runManyWorlds, runWorldSeed } from '../simulation-level.js';
+import { runManyWorlds, runWorldSeed } from '../simulation-level.ts';
 
 it.each([
   { members: false, reached: ['write', 'read', 'event', 'setWatches', 'session resumed'] },

@@ -1,15 +1,15 @@
 import { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { CONNECTION_LOSS, ERROR } from '@zkl/zookeeper/testing';
-import { CLIENTS_FROM, type Party } from '../network.js';
-import type { NetworkNode } from '../server-network.js';
-import { LOCK, lockActor } from './lock-actor.js';
-import { addWatch, create, drawOperation, drawRead, getData, GROUP, ROOT, SYNC, userOf } from './operations.js';
-import type { Operation } from '../zookeeper-records.js';
-import { ZooKeeperSession } from './session.js';
-import type { ZooKeeperSettings } from '../zookeeper-settings.js';
-import type { ClientProcess, ZooKeeperContext } from './context.js';
-import { SuspendableProcess } from '../suspendable-process.js';
+import { CLIENTS_FROM, type Party } from '../network.ts';
+import type { NetworkNode } from '../server-network.ts';
+import { LOCK, lockActor } from './lock-actor.ts';
+import { addWatch, create, drawOperation, drawRead, getData, GROUP, ROOT, SYNC, userOf } from './operations.ts';
+import type { Operation } from '../zookeeper-records.ts';
+import { ZooKeeperSession } from './session.ts';
+import type { ZooKeeperSettings } from '../zookeeper-settings.ts';
+import type { ClientProcess, ZooKeeperContext } from './context.ts';
+import { SuspendableProcess } from '../suspendable-process.ts';
 
 /** One process of a program that uses ZooKeeper's protocol, with one session at a time. */
 export class ZooKeeperClient implements ClientProcess {

@@ -5,9 +5,9 @@ import {
   type RawRequest,
   type Received,
 } from '@zkl/zookeeper/testing';
-import { dial, type NetworkNode } from '../server-network.js';
-import type { Party } from '../network.js';
-import type { SimulatedSocket } from '../simulated-socket.js';
+import { dial, type NetworkNode } from '../server-network.ts';
+import type { Party } from '../network.ts';
+import type { SimulatedSocket } from '../simulated-socket.ts';
 
 /** What a connection reports to its session. */
 export interface ConnectionEvents {

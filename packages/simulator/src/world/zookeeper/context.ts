@@ -1,9 +1,9 @@
 import type { Random } from '@zkl/testing/virtual-time';
-import type { WorldClientContext } from '../client.js';
-import type { RecordedClient } from '../checker-records.js';
-import type { NetworkNode } from '../server-network.js';
-import type { ZooKeeperChecker } from '../zookeeper-records.js';
-import type { ZooKeeperSettings } from '../zookeeper-settings.js';
+import type { WorldClientContext } from '../client.ts';
+import type { RecordedClient } from '../checker-records.ts';
+import type { NetworkNode } from '../server-network.ts';
+import type { ZooKeeperChecker } from '../zookeeper-records.ts';
+import type { ZooKeeperSettings } from '../zookeeper-settings.ts';
 
 /** The parts of the simulation that ZooKeeper clients use, and the events that they report. */
 export interface ZooKeeperContext extends WorldClientContext {

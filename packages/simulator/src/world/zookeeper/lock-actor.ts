@@ -1,8 +1,8 @@
 import { CONNECTION_LOSS, CREATE_FLAGS, ERROR } from '@zkl/zookeeper/testing';
-import { keyOf } from '../../shared/zxid-key.js';
-import { create, getChildren, getData, remove, ROOT } from './operations.js';
-import type { ZooKeeperSession } from './session.js';
-import type { ClientProcess } from './context.js';
+import { keyOf } from '../../shared/zxid-key.ts';
+import { create, getChildren, getData, remove, ROOT } from './operations.ts';
+import type { ZooKeeperSession } from './session.ts';
+import type { ClientProcess } from './context.ts';
 
 export const LOCK = `${ROOT}/lock`;
 const SEQUENCE_DIGITS = 10;

@@ -1,11 +1,11 @@
 // The requests of simulated ZooKeeper clients. They write only below one znode of their own.
 import { OPEN_ACL, PERMISSION_ALL, PERMISSION_READ, type Acl, type Stat, type Zxid } from '@zkl/wire';
 import { CREATE_FLAGS, ERROR, requests, type RawRequest } from '@zkl/zookeeper/testing';
-import { textOf } from '../../shared/committed-log.js';
-import type { Seen } from '../checker-records.js';
-import type { Operation, WatchKind } from '../zookeeper-records.js';
-import type { ClientProcess } from './context.js';
-import type { Watch } from './watch-set.js';
+import { textOf } from '../../shared/committed-log.ts';
+import type { Seen } from '../checker-records.ts';
+import type { Operation, WatchKind } from '../zookeeper-records.ts';
+import type { ClientProcess } from './context.ts';
+import type { Watch } from './watch-set.ts';
 
 export const ROOT = '/zk';
 /** The parent of ephemeral znodes. */

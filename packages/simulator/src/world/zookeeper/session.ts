@@ -9,11 +9,11 @@ import {
   type RawResponse,
   type Received,
 } from '@zkl/zookeeper/testing';
-import { keyOf } from '../../shared/zxid-key.js';
-import { showZxid } from '../checker.js';
-import type { CallRecord } from '../checker-records.js';
-import { ZooKeeperConnection } from './connection.js';
-import { auth, CLOSE, isDenied, PING, setWatches } from './operations.js';
+import { keyOf } from '../../shared/zxid-key.ts';
+import { showZxid } from '../checker.ts';
+import type { CallRecord } from '../checker-records.ts';
+import { ZooKeeperConnection } from './connection.ts';
+import { auth, CLOSE, isDenied, PING, setWatches } from './operations.ts';
 import {
   valuesOf,
   type ConnectionRecord,
@@ -21,9 +21,9 @@ import {
   type RequestRecord,
   type Response,
   type ZooKeeperSessionRecord,
-} from '../zookeeper-records.js';
-import type { ClientProcess } from './context.js';
-import { isPersistent, WatchSet } from './watch-set.js';
+} from '../zookeeper-records.ts';
+import type { ClientProcess } from './context.ts';
+import { isPersistent, WatchSet } from './watch-set.ts';
 
 interface Pending extends RequestRecord {
   readonly xid: number;

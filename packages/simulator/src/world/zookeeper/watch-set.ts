@@ -1,5 +1,5 @@
 import { ERROR, EVENT, type WatchEvent } from '@zkl/zookeeper/testing';
-import type { WatchKind } from '../zookeeper-records.js';
+import type { WatchKind } from '../zookeeper-records.ts';
 
 /** A watch, with the state that its owner keeps for it. */
 export interface Watch<T> {

@@ -2,9 +2,9 @@ import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { CALL_GREETING, CALL_MAGIC } from '@zkl/wire';
 import { expect, it, onTestFinished } from 'vitest';
-import { nodeChannels } from '../../../transport/node/node-channel.js';
-import { attach } from './attach-stream.js';
-import type { Hello, SessionStreamListener } from './session-stream.js';
+import { nodeChannels } from '../../../transport/node/node-channel.ts';
+import { attach } from './attach-stream.ts';
+import type { Hello, SessionStreamListener } from './session-stream.ts';
 
 const nothing = (): void => undefined;
 const LISTENER: SessionStreamListener = {

@@ -1,21 +1,21 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachRequestSchema, AttachResponseSchema, SessionService } from '@zkl/protocol/lean';
 import { decodeReplies, encodeBytesField, ERROR_CODES_EDITION, onlyBytesField } from '@zkl/wire';
-import { decodeResponse, garbled } from '../../../transport/channel/call-results.js';
+import { decodeResponse, garbled } from '../../../transport/channel/call-results.ts';
 import {
   canStream,
   type Channel,
   type ChannelStream,
   type StreamingChannel,
-} from '../../../transport/channel/channel.js';
+} from '../../../transport/channel/channel.ts';
 import {
   LAYOUT,
   type Hello,
   type SessionStream,
   type SessionStreamEnd,
   type SessionStreamListener,
-} from './session-stream.js';
-import { StreamLockWaiters } from './stream-lock-waiters.js';
+} from './session-stream.ts';
+import { StreamLockWaiters } from './stream-lock-waiters.ts';
 
 /**
  * The field numbers of `AttachRequest.operations` and `AttachResponse.replies`. Nearly every

@@ -6,8 +6,8 @@ import {
   type AttachResponse,
   type ExchangeRequest,
 } from '@zkl/protocol/lean';
-import { decodeResponse } from '../../../transport/channel/call-results.js';
-import type { Channel, StreamEnd } from '../../../transport/channel/channel.js';
+import { decodeResponse } from '../../../transport/channel/call-results.ts';
+import type { Channel, StreamEnd } from '../../../transport/channel/channel.ts';
 
 /**
  * Sends an `Exchange` request as the only message of a bidirectional stream, for a channel without

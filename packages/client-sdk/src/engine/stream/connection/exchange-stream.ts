@@ -7,17 +7,17 @@ import {
   type ExchangeRequest,
 } from '@zkl/protocol/lean';
 import { decodeReplies, ERROR_CODES_EDITION } from '@zkl/wire';
-import { garbled } from '../../../transport/channel/call-results.js';
-import type { Channel, StreamEnd } from '../../../transport/channel/channel.js';
-import type { Streaming } from './node-streaming-parts.js';
-import { keepAliveOf } from './keep-alive-request.js';
+import { garbled } from '../../../transport/channel/call-results.ts';
+import type { Channel, StreamEnd } from '../../../transport/channel/channel.ts';
+import type { Streaming } from './node-streaming-parts.ts';
+import { keepAliveOf } from './keep-alive-request.ts';
 import {
   LAYOUT,
   type Hello,
   type SessionStream,
   type SessionStreamEnd,
   type SessionStreamListener,
-} from './session-stream.js';
+} from './session-stream.ts';
 
 /** What an exchange needs to build its requests and to know when they are complete. */
 export interface ExchangeDependencies {

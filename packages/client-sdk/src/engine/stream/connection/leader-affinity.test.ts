@@ -1,13 +1,13 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema } from '@zkl/protocol';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { SteadyClock } from '../../../client/session/sleep-aware-clock.js';
-import { ZklSession } from '../../../client/session/zkl-session.js';
-import { StreamServer } from '../../../testing/fake-stream-server.js';
-import type { OpenChannel } from '../../../transport/channel/channel.js';
-import { STREAMING } from './node-streaming-parts.js';
-import { ClusterAccess } from '../../cluster-access.js';
-import { resolveOptions } from '../../shared/resolve-options.js';
+import { SteadyClock } from '../../../client/session/sleep-aware-clock.ts';
+import { ZklSession } from '../../../client/session/zkl-session.ts';
+import { StreamServer } from '../../../testing/fake-stream-server.ts';
+import type { OpenChannel } from '../../../transport/channel/channel.ts';
+import { STREAMING } from './node-streaming-parts.ts';
+import { ClusterAccess } from '../../cluster-access.ts';
+import { resolveOptions } from '../../shared/resolve-options.ts';
 
 const FOLLOWER_WELCOME = toBinary(
   AttachResponseSchema,

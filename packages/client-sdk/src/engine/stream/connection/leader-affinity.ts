@@ -1,7 +1,7 @@
 /** Decides when an open stream should move to the leader. */
 
-import type { Origin } from '../../shared/pipeline-operation.js';
-import type { StreamConnectionDependencies } from './pipeline-dependencies.js';
+import type { Origin } from '../../shared/pipeline-operation.ts';
+import type { StreamConnectionDependencies } from './pipeline-dependencies.ts';
 
 /** Whether the client prefers the leader, and the leader is another server that it can use now. */
 export function shouldMoveToLeader({ router, clusterUuids }: StreamConnectionDependencies, origin: Origin): boolean {

@@ -1,7 +1,7 @@
 import type { Zxid } from '@zkl/wire';
-import { toBigint } from '../../../base/zxid.js';
-import type { PipelineDependencies } from './pipeline-dependencies.js';
-import type { Hello } from './session-stream.js';
+import { toBigint } from '../../../base/zxid.ts';
+import type { PipelineDependencies } from './pipeline-dependencies.ts';
+import type { Hello } from './session-stream.ts';
 
 /**
  * Builds the first message of a stream: the cluster UUID and the minimum zxid that the server must

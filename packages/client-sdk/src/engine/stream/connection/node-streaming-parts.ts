@@ -1,9 +1,9 @@
-import { ClientStreams } from '../../client-streams.js';
-import { ConnectionPair } from '../../cluster/connection-pair.js';
-import { attach } from './attach-stream.js';
-import { exchangeOverStream } from './exchange-over-stream.js';
-import { SharedWindow } from '../shared-send-window.js';
-import { WatchProgress } from '../watches/watch-progress.js';
+import { ClientStreams } from '../../client-streams.ts';
+import { ConnectionPair } from '../../cluster/connection-pair.ts';
+import { attach } from './attach-stream.ts';
+import { exchangeOverStream } from './exchange-over-stream.ts';
+import { SharedWindow } from '../shared-send-window.ts';
+import { WatchProgress } from '../watches/watch-progress.ts';
 
 /**
  * The parts that only a client with sockets of its own needs. Its entry passes them in, so that

@@ -1,18 +1,18 @@
-import type { Streaming } from './node-streaming-parts.js';
+import type { Streaming } from './node-streaming-parts.ts';
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
-import type { Failure } from '../../../transport/errors/call-failure.js';
-import type { ResolvedOptions } from '../../shared/resolve-options.js';
-import type { Endpoint } from '../../cluster/endpoint.js';
-import type { ClusterUuids } from '../../cluster/cluster-uuids.js';
-import type { ClusterView, Route, Router } from '../../cluster/router.js';
-import type { Traffic } from '../../cluster/connection-pair.js';
-import type { ExchangeDependencies } from './exchange-stream.js';
-import type { PipelineSession } from '../pipeline-session.js';
-import type { SeenZxid } from '../seen-zxid.js';
-import type { SharedWindow } from '../shared-send-window.js';
-import type { RetryRounds } from '../../cluster/retry-rounds.js';
-import type { ClientActivity } from '../pipeline-progress.js';
+import type { Failure } from '../../../transport/errors/call-failure.ts';
+import type { ResolvedOptions } from '../../shared/resolve-options.ts';
+import type { Endpoint } from '../../cluster/endpoint.ts';
+import type { ClusterUuids } from '../../cluster/cluster-uuids.ts';
+import type { ClusterView, Route, Router } from '../../cluster/router.ts';
+import type { Traffic } from '../../cluster/connection-pair.ts';
+import type { ExchangeDependencies } from './exchange-stream.ts';
+import type { PipelineSession } from '../pipeline-session.ts';
+import type { SeenZxid } from '../seen-zxid.ts';
+import type { SharedWindow } from '../shared-send-window.ts';
+import type { RetryRounds } from '../../cluster/retry-rounds.ts';
+import type { ClientActivity } from '../pipeline-progress.ts';
 
 /** The client state that a stream connection needs. */
 export interface StreamConnectionDependencies {

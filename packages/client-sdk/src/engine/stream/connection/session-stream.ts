@@ -8,8 +8,8 @@ import type {
   WatchBatch,
 } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
-import type { StreamEnd } from '../../../transport/channel/channel.js';
-import type { StreamLockWaiters } from './stream-lock-waiters.js';
+import type { StreamEnd } from '../../../transport/channel/channel.ts';
+import type { StreamLockWaiters } from './stream-lock-waiters.ts';
 
 /** The version of the binary layout of operations and replies that this client uses. */
 export const LAYOUT = 1;

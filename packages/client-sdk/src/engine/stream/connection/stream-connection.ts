@@ -6,22 +6,22 @@ import {
   tooOldRefusal,
   type Failure,
   type Problem,
-} from '../../../transport/errors/call-failure.js';
-import { Liveness } from '../../cluster/server-liveness-check.js';
-import type { Refusal } from '../../../transport/channel/channel.js';
-import { RetryRounds } from '../../cluster/retry-rounds.js';
-import { BackoffTimer } from '../../cluster/backoff-timer.js';
-import type { Endpoint } from '../../cluster/endpoint.js';
-import type { ServerConnection } from '../../cluster/server-connection.js';
-import type { TokenResult } from '../../../transport/credentials/token-source.js';
-import { ExchangeStream } from './exchange-stream.js';
-import { authRefusalOf } from '../operation-errors.js';
-import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
-import { shouldMoveToLeader } from './leader-affinity.js';
-import type { Origin } from '../../shared/pipeline-operation.js';
-import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
-import { explained } from '../../../transport/channel/call-results.js';
-import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
+} from '../../../transport/errors/call-failure.ts';
+import { Liveness } from '../../cluster/server-liveness-check.ts';
+import type { Refusal } from '../../../transport/channel/channel.ts';
+import { RetryRounds } from '../../cluster/retry-rounds.ts';
+import { BackoffTimer } from '../../cluster/backoff-timer.ts';
+import type { Endpoint } from '../../cluster/endpoint.ts';
+import type { ServerConnection } from '../../cluster/server-connection.ts';
+import type { TokenResult } from '../../../transport/credentials/token-source.ts';
+import { ExchangeStream } from './exchange-stream.ts';
+import { authRefusalOf } from '../operation-errors.ts';
+import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.ts';
+import { shouldMoveToLeader } from './leader-affinity.ts';
+import type { Origin } from '../../shared/pipeline-operation.ts';
+import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.ts';
+import { explained } from '../../../transport/channel/call-results.ts';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
 
 /** The minimum time between moves to a leader, in milliseconds: servers may name different ones. */
 const MOVE_PAUSE_MS = 1_000;

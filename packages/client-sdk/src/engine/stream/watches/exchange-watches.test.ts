@@ -2,8 +2,8 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import type { AttachResponseSchema, ExchangeRequest } from '@zkl/protocol/lean';
 import { appendReply, ByteWriter } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Channel } from '../../../transport/channel/channel.js';
-import { createClientOver } from '../../../client/create-client-over.js';
+import type { Channel } from '../../../transport/channel/channel.ts';
+import { createClientOver } from '../../../client/create-client-over.ts';
 
 const MEMBERS = [1, 2].map((serverId) => ({ serverId, address: `127.0.0.1:${serverId}` }));
 

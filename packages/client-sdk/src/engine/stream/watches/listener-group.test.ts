@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { captureContext } from '../../../base/runtime/async-context.js';
-import { ListenerGroup, type GroupListener, type GroupMember } from './listener-group.js';
-import type { ChangeEvent } from '../../../base/api/watch.js';
+import { captureContext } from '../../../base/runtime/async-context.ts';
+import { ListenerGroup, type GroupListener, type GroupMember } from './listener-group.ts';
+import type { ChangeEvent } from '../../../base/api/watch.ts';
 
 const event = (zxid: bigint): ChangeEvent => ({ type: 'set', path: '/a', zxid });
 

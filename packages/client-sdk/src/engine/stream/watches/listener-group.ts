@@ -1,7 +1,7 @@
-import type { Context } from '../../../base/runtime/async-context.js';
-import { isThenable } from '../../../base/promises/is-thenable.js';
-import type { SharedBatch } from './shared-batch.js';
-import type { ChangeEvent, WatchStep } from '../../../base/api/watch.js';
+import type { Context } from '../../../base/runtime/async-context.ts';
+import { isThenable } from '../../../base/promises/is-thenable.ts';
+import type { SharedBatch } from './shared-batch.ts';
+import type { ChangeEvent, WatchStep } from '../../../base/api/watch.ts';
 
 /** A listener that is called with each event. */
 export type GroupListener = (event: ChangeEvent) => unknown;

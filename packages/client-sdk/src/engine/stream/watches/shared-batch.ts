@@ -1,5 +1,5 @@
 import type { WatchBatch } from '@zkl/protocol/lean';
-import type { WatchStep } from '../../../base/api/watch.js';
+import type { WatchStep } from '../../../base/api/watch.ts';
 
 /**
  * A batch of events for several watches of a pipeline. It caches its decoded step, so that watches

@@ -2,9 +2,9 @@ import { create } from '@bufbuild/protobuf';
 import { ChangeType, WatchBatchSchema, type WatchBatch } from '@zkl/protocol';
 import type { Reply } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { makeError } from '../../../base/api/zkl-error.js';
-import { StreamWatches } from './stream-watches.js';
-import type { StreamWatch } from './watch-registration.js';
+import { makeError } from '../../../base/api/zkl-error.ts';
+import { StreamWatches } from './stream-watches.ts';
+import type { StreamWatch } from './watch-registration.ts';
 
 /**
  * Watches of a pipeline, each with a key and a name, and what is said to the server, one line each.

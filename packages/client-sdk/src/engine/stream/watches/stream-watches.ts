@@ -1,10 +1,10 @@
 import type { ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { appendOperation, Reply } from '@zkl/wire';
-import { refusalError } from '../../../transport/errors/call-failure.js';
-import { toBigint } from '../../../base/zxid.js';
-import type { ZklError } from '../../../base/api/zkl-error.js';
-import { SharedBatch } from './shared-batch.js';
-import { WatchRegistration, type StreamWatch } from './watch-registration.js';
+import { refusalError } from '../../../transport/errors/call-failure.ts';
+import { toBigint } from '../../../base/zxid.ts';
+import type { ZklError } from '../../../base/api/zkl-error.ts';
+import { SharedBatch } from './shared-batch.ts';
+import { WatchRegistration, type StreamWatch } from './watch-registration.ts';
 
 /**
  * The longest that a current watch may lag, in milliseconds. A server sends a progress notification

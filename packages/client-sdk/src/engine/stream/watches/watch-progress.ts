@@ -1,8 +1,8 @@
 import { compareZxids, ZXID_ZERO, type Zxid } from '@zkl/wire';
-import { toZxid } from '../../../base/zxid.js';
-import type { Operation } from '../../shared/pipeline-operation.js';
-import { ReplyWaits, type Prober } from '../reply-waits.js';
-import type { StreamWatch } from './watch-registration.js';
+import { toZxid } from '../../../base/zxid.ts';
+import type { Operation } from '../../shared/pipeline-operation.ts';
+import { ReplyWaits, type Prober } from '../reply-waits.ts';
+import type { StreamWatch } from './watch-registration.ts';
 
 /** What {@link WatchProgress} needs from its pipeline. */
 interface Pipeline extends Prober {

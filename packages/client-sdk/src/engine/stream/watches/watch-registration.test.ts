@@ -1,8 +1,8 @@
 // Tests listeners whose watches have come to share one registration.
 import { ChangeType } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { startScripted, track } from '../../../testing/scripted-cluster.js';
-import { advance, WATCHING } from '../../../testing/scripted-stream.js';
+import { startScripted, track } from '../../../testing/scripted-cluster.ts';
+import { advance, WATCHING } from '../../../testing/scripted-stream.ts';
 
 const zxidOf = (counter: number): bigint => (1n << 32n) | BigInt(counter);
 

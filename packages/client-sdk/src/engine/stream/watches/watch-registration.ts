@@ -1,7 +1,7 @@
 import type { WatchOptions } from '@zkl/wire';
-import type { ZklError } from '../../../base/api/zkl-error.js';
-import { ListenerGroup } from './listener-group.js';
-import type { SharedBatch } from './shared-batch.js';
+import type { ZklError } from '../../../base/api/zkl-error.ts';
+import { ListenerGroup } from './listener-group.ts';
+import type { SharedBatch } from './shared-batch.ts';
 
 /** A watch as its pipeline sees it. It is registered on each new stream from its last position. */
 export interface StreamWatch {

@@ -1,4 +1,4 @@
-import type { Exclusion } from '../../shared/pipeline-operation.js';
+import type { Exclusion } from '../../shared/pipeline-operation.ts';
 
 interface Entry {
   /** The highest number of such a write. */

@@ -1,15 +1,15 @@
 import { getEventListeners } from 'node:events';
 import type { ErrorCode, Reply } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
-import type { Client } from '../../../client/api/client.js';
-import type { Session } from '../../../client/api/session.js';
-import type { ZklSession } from '../../../client/session/zkl-session.js';
-import { INTERNALS } from '../../../client/internals.js';
-import { handOver } from '../../../recipes/internal/handover.js';
-import { releaseLease } from '../../../recipes/lease.js';
-import { startScripted, startScriptedSession, track, trackAbortable } from '../../../testing/scripted-cluster.js';
-import { ABSENT, advance, DELETED, failed, refused, ZXID } from '../../../testing/scripted-stream.js';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.ts';
+import type { Client } from '../../../client/api/client.ts';
+import type { Session } from '../../../client/api/session.ts';
+import type { ZklSession } from '../../../client/session/zkl-session.ts';
+import { INTERNALS } from '../../../client/internals.ts';
+import { handOver } from '../../../recipes/internal/handover.ts';
+import { releaseLease } from '../../../recipes/lease.ts';
+import { startScripted, startScriptedSession, track, trackAbortable } from '../../../testing/scripted-cluster.ts';
+import { ABSENT, advance, DELETED, failed, refused, ZXID } from '../../../testing/scripted-stream.ts';
 
 const EXCLUSION = 'transaction';
 /** The reply to an exclusion is that of the abandoned write if that has arrived first. */

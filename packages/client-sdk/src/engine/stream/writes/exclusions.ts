@@ -10,11 +10,11 @@
  * Without a stream, a handover is lost if the request with its exclusion gets no response.
  */
 import type { ErrorResult, RefusedReply, Reply } from '@zkl/wire';
-import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
-import { controlOperation, type Exclusion, type Operation } from '../../shared/pipeline-operation.js';
-import type { AbandonedWrites } from './abandoned-writes.js';
-import type { OperationQueue } from '../operation-queue.js';
-import type { WriteIdentity } from './write-identity.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
+import { controlOperation, type Exclusion, type Operation } from '../../shared/pipeline-operation.ts';
+import type { AbandonedWrites } from './abandoned-writes.ts';
+import type { OperationQueue } from '../operation-queue.ts';
+import type { WriteIdentity } from './write-identity.ts';
 
 type FailureReply = ErrorResult | RefusedReply;
 

@@ -1,9 +1,9 @@
 // @module-tag stepped-clock
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Client } from '../../../client/api/client.js';
-import { createClientOver } from '../../../client/create-client-over.js';
-import { isZklError, type ZklError } from '../../../base/api/zkl-error.js';
-import { StreamServer } from '../../../testing/fake-stream-server.js';
+import type { Client } from '../../../client/api/client.ts';
+import { createClientOver } from '../../../client/create-client-over.ts';
+import { isZklError, type ZklError } from '../../../base/api/zkl-error.ts';
+import { StreamServer } from '../../../testing/fake-stream-server.ts';
 
 /** For what is answered, not given up: as long as a slow machine needs. */
 const PATIENT = { timeoutMs: 15_000 };

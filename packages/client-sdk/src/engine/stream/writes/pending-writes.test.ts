@@ -1,6 +1,6 @@
 import { setImmediate as tick } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
-import { PendingWrites } from './pending-writes.js';
+import { PendingWrites } from './pending-writes.ts';
 
 it('waits for all earlier writes in any order, and for no later one', async () => {
   const writes = new PendingWrites();

@@ -2,15 +2,15 @@ import { create } from '@bufbuild/protobuf';
 import { AttachWelcomeSchema } from '@zkl/protocol';
 import { OperationReader, type ClientCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import type { ZklError } from '../../../base/api/zkl-error.js';
-import { CLIENT_BOUNDS } from '../../../base/options/client-bounds.js';
-import { AbandonedWrites } from './abandoned-writes.js';
-import { Exclusions } from './exclusions.js';
-import { WriteIdentity } from './write-identity.js';
-import { Operation } from '../../shared/pipeline-operation.js';
-import { OperationQueue } from '../operation-queue.js';
-import { OperationWriter } from '../operation-writer.js';
-import { sizesOf } from './size-limit-errors.js';
+import type { ZklError } from '../../../base/api/zkl-error.ts';
+import { CLIENT_BOUNDS } from '../../../base/options/client-bounds.ts';
+import { AbandonedWrites } from './abandoned-writes.ts';
+import { Exclusions } from './exclusions.ts';
+import { WriteIdentity } from './write-identity.ts';
+import { Operation } from '../../shared/pipeline-operation.ts';
+import { OperationQueue } from '../operation-queue.ts';
+import { OperationWriter } from '../operation-writer.ts';
+import { sizesOf } from './size-limit-errors.ts';
 
 const nothing = (): void => undefined;
 

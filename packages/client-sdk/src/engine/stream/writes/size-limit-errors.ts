@@ -1,6 +1,6 @@
 import type { AttachWelcome } from '@zkl/protocol/lean';
-import { makeError, type ZklError } from '../../../base/api/zkl-error.js';
-import type { Operation } from '../../shared/pipeline-operation.js';
+import { makeError, type ZklError } from '../../../base/api/zkl-error.ts';
+import type { Operation } from '../../shared/pipeline-operation.ts';
 
 /**
  * The batch size of a message, in bytes. Larger messages gain nothing and delay later operations. A

@@ -1,7 +1,7 @@
 import type { WriteId } from '@zkl/wire';
-import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
-import type { Exclusion, Operation } from '../../shared/pipeline-operation.js';
-import type { AbandonedWrites } from './abandoned-writes.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
+import type { Exclusion, Operation } from '../../shared/pipeline-operation.ts';
+import type { AbandonedWrites } from './abandoned-writes.ts';
 
 /**
  * The cluster forgets a client that has not written for ten minutes, and then refuses its next

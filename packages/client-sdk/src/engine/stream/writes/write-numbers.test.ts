@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { INTERNALS } from '../../../client/internals.js';
-import { startScripted, track, trackAbortable, trackWatch } from '../../../testing/scripted-cluster.js';
-import { ABSENT, advance, DELETED, failed, refused, type ScriptedStream } from '../../../testing/scripted-stream.js';
+import { INTERNALS } from '../../../client/internals.ts';
+import { startScripted, track, trackAbortable, trackWatch } from '../../../testing/scripted-cluster.ts';
+import { ABSENT, advance, DELETED, failed, refused, type ScriptedStream } from '../../../testing/scripted-stream.ts';
 
 const MINUTE_MS = 60_000;
 const NEW_ID = { requestId: 1, answeredThrough: 0 };

@@ -6,8 +6,8 @@
  * shared queues run in another context. A znode's backlog is therefore skipped only if it got no
  * update while the function ran, or if it is long and still grows after the function's end.
  */
-import { PendingWrites } from './pending-writes.js';
-import { enclosingTasks, type FunctionRun, type Task } from '../../work/async-task-context.js';
+import { PendingWrites } from './pending-writes.ts';
+import { enclosingTasks, type FunctionRun, type Task } from '../../work/async-task-context.ts';
 
 /** With more backlogs, a handover waits for all, because a burst would take quadratic time. */
 const BACKLOGS_MAX = 100;

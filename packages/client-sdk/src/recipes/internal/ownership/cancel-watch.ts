@@ -1,5 +1,5 @@
-import { pause } from '../retry.js';
-import type { SetListener } from './deletion-watch.js';
+import { pause } from '../retry.ts';
+import type { SetListener } from './deletion-watch.ts';
 
 /** The time between two reads after one has failed. */
 const POLL_MS = 5_000;

@@ -1,14 +1,14 @@
-import type { Watch } from '../../../base/api/watch.js';
-import { isZklError, type ZklError } from '../../../base/api/zkl-error.js';
-import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
-import { onAbort } from '../../../base/signals/on-abort.js';
-import type { Session } from '../../../client/api/session.js';
-import type { Diagnostics } from '../../../engine/shared/background-diagnostics.js';
-import { outsideTasks } from '../../../engine/work/async-task-context.js';
-import { internalsOf } from '../internals-of.js';
-import { RECIPE_CALL_OPTIONS, type OwnZnode } from './own-znode.js';
-import { readGrantsOf, type ReadGrants } from './policy-read-permissions.js';
-import { RecentDeletions } from './recent-deletions.js';
+import type { Watch } from '../../../base/api/watch.ts';
+import { isZklError, type ZklError } from '../../../base/api/zkl-error.ts';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
+import { onAbort } from '../../../base/signals/on-abort.ts';
+import type { Session } from '../../../client/api/session.ts';
+import type { Diagnostics } from '../../../engine/shared/background-diagnostics.ts';
+import { outsideTasks } from '../../../engine/work/async-task-context.ts';
+import { internalsOf } from '../internals-of.ts';
+import { RECIPE_CALL_OPTIONS, type OwnZnode } from './own-znode.ts';
+import { readGrantsOf, type ReadGrants } from './policy-read-permissions.ts';
+import { RecentDeletions } from './recent-deletions.ts';
 
 /** The time from the start of one round to that of the next, in milliseconds. */
 const ROUND_MS = 1_000;

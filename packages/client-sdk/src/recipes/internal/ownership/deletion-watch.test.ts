@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { makeError } from '../../../base/api/zkl-error.js';
-import { MemoryQueue } from '../../../testing/memory-lock-queue.js';
-import { DeletionWatch } from './deletion-watch.js';
+import { makeError } from '../../../base/api/zkl-error.ts';
+import { MemoryQueue } from '../../../testing/memory-lock-queue.ts';
+import { DeletionWatch } from './deletion-watch.ts';
 
 const BUSY = makeError({ code: 'TOO_MANY_WATCHES', message: 'Busy', outcome: 'rejected', retryable: true });
 const DENIED = makeError({ code: 'NO_AUTH', message: 'Denied', outcome: 'rejected' });

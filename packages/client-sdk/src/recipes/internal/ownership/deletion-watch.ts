@@ -1,9 +1,9 @@
-import type { Watch, WatchEvent } from '../../../base/api/watch.js';
-import type { Session } from '../../../client/api/session.js';
-import { isZklError } from '../../../base/api/zkl-error.js';
-import type { OwnZnode } from './own-znode.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
-import { deletionPollOf, type PolledZnode } from './deletion-poll.js';
+import type { Watch, WatchEvent } from '../../../base/api/watch.ts';
+import type { Session } from '../../../client/api/session.ts';
+import { isZklError } from '../../../base/api/zkl-error.ts';
+import type { OwnZnode } from './own-znode.ts';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.ts';
+import { deletionPollOf, type PolledZnode } from './deletion-poll.ts';
 
 const DELETED = ['deleted'] as const;
 const DELETED_OR_SET = ['deleted', 'set'] as const;

@@ -1,13 +1,13 @@
 import { getEventListeners } from 'node:events';
 import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Session } from '../../../client/api/session.js';
-import { INTERNALS } from '../../../client/internals.js';
-import { Work } from '../../../engine/work/run-user-function.js';
-import { fakeInternals } from '../../../testing/fake-internals.js';
-import { RELEASED_REASON, SessionHolding } from './holding.js';
-import { drainOf } from '../internals-of.js';
-import type { OnLoss } from './deletion-watch.js';
+import type { Session } from '../../../client/api/session.ts';
+import { INTERNALS } from '../../../client/internals.ts';
+import { Work } from '../../../engine/work/run-user-function.ts';
+import { fakeInternals } from '../../../testing/fake-internals.ts';
+import { RELEASED_REASON, SessionHolding } from './holding.ts';
+import { drainOf } from '../internals-of.ts';
+import type { OnLoss } from './deletion-watch.ts';
 
 it('what goes with its session was not taken away by somebody, whichever is heard of first', async () => {
   const session = new AbortController();

@@ -1,11 +1,11 @@
-import type { Session } from '../../../client/api/session.js';
-import { promiseTry } from '../../../base/promises/promise-try.js';
-import { onAbort } from '../../../base/signals/on-abort.js';
-import { SignalUse } from '../../../engine/work/abort-signal-tracking.js';
-import type { HandoverOptions } from '../../../engine/handover.js';
-import { SignalCarrier, type Ownership, type Work } from '../../../engine/work/run-user-function.js';
-import type { OnLoss } from './deletion-watch.js';
-import { deferredCloseOf, drainOf } from '../internals-of.js';
+import type { Session } from '../../../client/api/session.ts';
+import { promiseTry } from '../../../base/promises/promise-try.ts';
+import { onAbort } from '../../../base/signals/on-abort.ts';
+import { SignalUse } from '../../../engine/work/abort-signal-tracking.ts';
+import type { HandoverOptions } from '../../../engine/handover.ts';
+import { SignalCarrier, type Ownership, type Work } from '../../../engine/work/run-user-function.ts';
+import type { OnLoss } from './deletion-watch.ts';
+import { deferredCloseOf, drainOf } from '../internals-of.ts';
 
 /** Options that limit the wait for a lock, a permit or a leadership. */
 export interface AcquireOptions {

@@ -1,14 +1,14 @@
 import { PARENTS_DEPTH_MAX } from '@zkl/wire';
-import type { Calls } from '../../../client/api/calls.js';
-import { isZklError, makeError } from '../../../base/api/zkl-error.js';
-import type { CallOptions, CreateOptions } from '../../../base/api/call-options.js';
-import type { Transaction } from '../../../base/api/transaction.js';
-import type { Session } from '../../../client/api/session.js';
-import { diagnosticsOf, internalsOf } from '../internals-of.js';
-import { pause } from '../retry.js';
-import { IMPLICIT_CONTAINER } from '../../../base/call-markers/implicit-container.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
-import { rewordError } from '../reword-error.js';
+import type { Calls } from '../../../client/api/calls.ts';
+import { isZklError, makeError } from '../../../base/api/zkl-error.ts';
+import type { CallOptions, CreateOptions } from '../../../base/api/call-options.ts';
+import type { Transaction } from '../../../base/api/transaction.ts';
+import type { Session } from '../../../client/api/session.ts';
+import { diagnosticsOf, internalsOf } from '../internals-of.ts';
+import { pause } from '../retry.ts';
+import { IMPLICIT_CONTAINER } from '../../../base/call-markers/implicit-container.ts';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.ts';
+import { rewordError } from '../reword-error.ts';
 
 /** The longest possible timeout of a call. */
 export const RECIPE_TIMEOUT_MS = 3_600_000;

@@ -1,5 +1,5 @@
 import { AuthService, type WhoAmIResponse } from '@zkl/protocol/lean';
-import type { Caller } from '../../../engine/caller.js';
+import type { Caller } from '../../../engine/caller.ts';
 
 /** How long the request may delay the reads that follow it, in milliseconds. */
 const REQUEST_MS = 500;

@@ -1,9 +1,9 @@
-import { isZklError } from '../../../base/api/zkl-error.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
-import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
-import { ZklWatch } from '../../../client/watch/zkl-watch.js';
-import { Caller } from '../../../engine/caller.js';
-import type { ClusterAccess } from '../../../engine/cluster-access.js';
+import { isZklError } from '../../../base/api/zkl-error.ts';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.ts';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
+import { ZklWatch } from '../../../client/watch/zkl-watch.ts';
+import { Caller } from '../../../engine/caller.ts';
+import type { ClusterAccess } from '../../../engine/cluster-access.ts';
 
 /** How long a query may delay the reads that replace it if it fails, in milliseconds. */
 const QUERY_MS = 500;

@@ -3,8 +3,8 @@
  * leadership, its partitions or its announcement. The new code then waits for its own process, and
  * this file reports that. `lock-queue/self-deadlock.ts` does so for locks.
  */
-import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
-import { diagnosticsOf, drainOf, internalsOf } from '../internals-of.js';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
+import { diagnosticsOf, drainOf, internalsOf } from '../internals-of.ts';
 
 interface Run {
   readonly closing: AbortSignal;

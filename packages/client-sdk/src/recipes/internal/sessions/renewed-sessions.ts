@@ -1,11 +1,11 @@
-import { isZklError } from '../../../base/api/zkl-error.js';
-import { joinSignals } from '../../../base/signals/join-signals.js';
-import type { Client } from '../../../client/api/client.js';
-import type { Session } from '../../../client/api/session.js';
-import { trackRun } from './hot-reload-duplicates.js';
-import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.js';
-import { openSessionWithRetry } from '../retry.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
+import { isZklError } from '../../../base/api/zkl-error.ts';
+import { joinSignals } from '../../../base/signals/join-signals.ts';
+import type { Client } from '../../../client/api/client.ts';
+import type { Session } from '../../../client/api/session.ts';
+import { trackRun } from './hot-reload-duplicates.ts';
+import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.ts';
+import { openSessionWithRetry } from '../retry.ts';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.ts';
 
 /** How long to wait for a session to close. After that, closing continues in the background. */
 const CLOSE_MS = 1_000;

@@ -1,11 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Session } from '../../../client/api/session.js';
-import { INTERNALS } from '../../../client/internals.js';
-import { fakeInternals } from '../../../testing/fake-internals.js';
-import { releaseZnode } from '../ownership/own-znode.js';
-import { SessionUse } from './shared-session.js';
+import type { Session } from '../../../client/api/session.ts';
+import { INTERNALS } from '../../../client/internals.ts';
+import { fakeInternals } from '../../../testing/fake-internals.ts';
+import { releaseZnode } from '../ownership/own-znode.ts';
+import { SessionUse } from './shared-session.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,18 +1,18 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
-import { flag, integerOption } from '../../../base/options/validate.js';
-import { INTERNALS, REPORTS_WAITS, type Internals } from '../../../client/internals.js';
-import { HAS_ASYNC_CONTEXT } from '../../../engine/work/async-task-context.js';
-import type { Client } from '../../../client/api/client.js';
-import type { Session, SessionOptions } from '../../../client/api/session.js';
-import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.js';
-import { isTransient, openSessionWithRetry, createRetryDelay } from '../retry.js';
-import type { SessionHolding } from '../ownership/holding.js';
-import { sendNow, sessionsWithFailedRelease } from '../ownership/own-znode.js';
-import { untilAborted } from '../until-aborted.js';
-import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
-import { dispose } from '../../../base/signals/join-signals.js';
-import { onAbort } from '../../../base/signals/on-abort.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
+import { flag, integerOption } from '../../../base/options/validate.ts';
+import { INTERNALS, REPORTS_WAITS, type Internals } from '../../../client/internals.ts';
+import { HAS_ASYNC_CONTEXT } from '../../../engine/work/async-task-context.ts';
+import type { Client } from '../../../client/api/client.ts';
+import type { Session, SessionOptions } from '../../../client/api/session.ts';
+import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.ts';
+import { isTransient, openSessionWithRetry, createRetryDelay } from '../retry.ts';
+import type { SessionHolding } from '../ownership/holding.ts';
+import { sendNow, sessionsWithFailedRelease } from '../ownership/own-znode.ts';
+import { untilAborted } from '../until-aborted.ts';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
+import { dispose } from '../../../base/signals/join-signals.ts';
+import { onAbort } from '../../../base/signals/on-abort.ts';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.ts';
 
 /** How long the shared session stays open after its last use, in milliseconds. */
 const IDLE_MS = 60_000;

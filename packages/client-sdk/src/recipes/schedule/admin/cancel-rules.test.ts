@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { Stat } from '../../../base/api/results.js';
-import { findTarget, planCancel } from './cancel-rules.js';
-import { newRecord, parseRecord, type EndedRun, type JobRecord, type OpenRun } from '../record/job-record.js';
-import { endCancelled, plan } from '../planning/plan.js';
+import type { Stat } from '../../../base/api/results.ts';
+import { findTarget, planCancel } from './cancel-rules.ts';
+import { newRecord, parseRecord, type EndedRun, type JobRecord, type OpenRun } from '../record/job-record.ts';
+import { endCancelled, plan } from '../planning/plan.ts';
 
 const TIME = 60_000;
 const RUNNING: OpenRun = { scheduledAt: TIME, attempts: 2, token: '7', cancellableToken: '7' };

@@ -3,11 +3,11 @@
  * run that no instance is executing. A running attempt only gets a mark, and its runner records the
  * outcome when the function has ended.
  */
-import { makeError } from '../../../base/api/zkl-error.js';
-import { badArguments, describeValue } from '../../../base/options/validate.js';
-import { isSameSecond, timeText, type EndedRun, type JobRecord } from '../record/job-record.js';
-import type { JobZnodes } from '../record/job-znodes.js';
-import { endCancelled } from '../planning/plan.js';
+import { makeError } from '../../../base/api/zkl-error.ts';
+import { badArguments, describeValue } from '../../../base/options/validate.ts';
+import { isSameSecond, timeText, type EndedRun, type JobRecord } from '../record/job-record.ts';
+import type { JobZnodes } from '../record/job-znodes.ts';
+import { endCancelled } from '../planning/plan.ts';
 
 /** The run that a call has found open. It cancels no other, however often it has to read again. */
 export interface Target {

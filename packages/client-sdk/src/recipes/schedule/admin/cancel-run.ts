@@ -1,10 +1,10 @@
-import { isZklError, makeError, waitTimeout, type ZklError } from '../../../base/api/zkl-error.js';
-import { describeValue } from '../../../base/options/validate.js';
-import type { Transaction, TransactionResult } from '../../../base/api/transaction.js';
-import { pause } from '../../internal/retry.js';
-import { findTarget, planCancel, type Target } from './cancel-rules.js';
-import { newRecord, parseRecord, timeText, type EndedRun, type JobRecord } from '../record/job-record.js';
-import { RUNNERS_ZNODE, type JobZnodes } from '../record/job-znodes.js';
+import { isZklError, makeError, waitTimeout, type ZklError } from '../../../base/api/zkl-error.ts';
+import { describeValue } from '../../../base/options/validate.ts';
+import type { Transaction, TransactionResult } from '../../../base/api/transaction.ts';
+import { pause } from '../../internal/retry.ts';
+import { findTarget, planCancel, type Target } from './cancel-rules.ts';
+import { newRecord, parseRecord, timeText, type EndedRun, type JobRecord } from '../record/job-record.ts';
+import { RUNNERS_ZNODE, type JobZnodes } from '../record/job-znodes.ts';
 
 /** The delay between the reads that wait for the run's end doubles within these limits. */
 const POLL_MS_MIN = 10;

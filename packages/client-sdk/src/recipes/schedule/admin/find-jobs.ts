@@ -1,9 +1,9 @@
-import { copyOptions } from '../../../base/options/call-arguments.js';
-import type { CallOptions } from '../../../base/api/call-options.js';
-import { isZklError } from '../../../base/api/zkl-error.js';
-import type { Calls } from '../../../client/api/calls.js';
-import { readJob } from '../record/job-znodes.js';
-import { jobStatusOf, type JobStatus } from './job-status.js';
+import { copyOptions } from '../../../base/options/call-arguments.ts';
+import type { CallOptions } from '../../../base/api/call-options.ts';
+import { isZklError } from '../../../base/api/zkl-error.ts';
+import type { Calls } from '../../../client/api/calls.ts';
+import { readJob } from '../record/job-znodes.ts';
+import { jobStatusOf, type JobStatus } from './job-status.ts';
 
 /** How many znodes are read concurrently. */
 const READS_MAX = 100;

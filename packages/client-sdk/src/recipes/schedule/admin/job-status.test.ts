@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { JobZnodes } from '../record/job-znodes.js';
-import { jobStatusOf } from './job-status.js';
+import type { JobZnodes } from '../record/job-znodes.ts';
+import { jobStatusOf } from './job-status.ts';
 
 const NOW = Date.parse('2027-01-01');
 const [MINUTE_AGO, HOUR_AGO, IN_AN_HOUR] = [NOW - 60_000, NOW - 3_600_000, NOW + 3_600_000];

@@ -3,7 +3,7 @@ import {
   expressionsOf,
   trackDisagreement,
   type JobExpression,
-} from '../planning/cron-disagreement.js';
+} from '../planning/cron-disagreement.ts';
 import {
   CLOCK_STEP_MS_MAX,
   parseRecord,
@@ -11,9 +11,9 @@ import {
   type EndedRun,
   type JobRecord,
   type OpenRun,
-} from '../record/job-record.js';
-import type { JobZnodes } from '../record/job-znodes.js';
-import { openFailure } from './retry-rules.js';
+} from '../record/job-record.ts';
+import type { JobZnodes } from '../record/job-znodes.ts';
+import { openFailure } from './retry-rules.ts';
 
 /** Covers the takeover from a killed instance, and the skew of the reader's clock. */
 const OVERDUE_MS = 60_000;

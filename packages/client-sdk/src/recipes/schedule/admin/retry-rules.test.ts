@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { newRecord, type EndedRun, type JobRecord } from '../record/job-record.js';
-import { endAttempt, lastSuccessBefore, startAttempt } from '../planning/plan.js';
-import { openFailure, reopen } from './retry-rules.js';
+import { newRecord, type EndedRun, type JobRecord } from '../record/job-record.ts';
+import { endAttempt, lastSuccessBefore, startAttempt } from '../planning/plan.ts';
+import { openFailure, reopen } from './retry-rules.ts';
 
 const DAY_MS = 86_400_000;
 const POLICY = { attempts: 1, retryDelayMs: 0, catchUpMs: Infinity };

@@ -1,8 +1,8 @@
 /** The rules for repeating a time that has failed, as pure functions of a job's record. */
-import { badArguments, describeValue } from '../../../base/options/validate.js';
-import { OVERRIDDEN } from '../planning/overridden-times.js';
-import { CLOCK_STEP_MS_MAX, isSameSecond, timeText, type EndedRun, type JobRecord } from '../record/job-record.js';
-import type { JobZnodes } from '../record/job-znodes.js';
+import { badArguments, describeValue } from '../../../base/options/validate.ts';
+import { OVERRIDDEN } from '../planning/overridden-times.ts';
+import { CLOCK_STEP_MS_MAX, isSameSecond, timeText, type EndedRun, type JobRecord } from '../record/job-record.ts';
+import type { JobZnodes } from '../record/job-znodes.ts';
 
 const isFailure = ({ outcome, reason, error }: EndedRun): boolean =>
   outcome === 'failed' || reason === 'late' || error === OVERRIDDEN;

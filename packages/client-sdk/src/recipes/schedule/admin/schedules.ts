@@ -1,15 +1,15 @@
-import type { CallOptions } from '../../../base/api/call-options.js';
-import type { Transaction, TransactionResult } from '../../../base/api/transaction.js';
-import { isZklError, makeError, type ZklError } from '../../../base/api/zkl-error.js';
-import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../../../base/options/call-arguments.js';
-import { requirePath } from '../../../base/options/path.js';
-import { badArguments, describeValue } from '../../../base/options/validate.js';
-import { dispose } from '../../../base/signals/join-signals.js';
-import type { Calls } from '../../../client/api/calls.js';
-import { recipeWrite } from '../../internal/handover.js';
-import { cancelRun } from './cancel-run.js';
-import { findJobs } from './find-jobs.js';
-import { newRecord, parseRecord } from '../record/job-record.js';
+import type { CallOptions } from '../../../base/api/call-options.ts';
+import type { Transaction, TransactionResult } from '../../../base/api/transaction.ts';
+import { isZklError, makeError, type ZklError } from '../../../base/api/zkl-error.ts';
+import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../../../base/options/call-arguments.ts';
+import { requirePath } from '../../../base/options/path.ts';
+import { badArguments, describeValue } from '../../../base/options/validate.ts';
+import { dispose } from '../../../base/signals/join-signals.ts';
+import type { Calls } from '../../../client/api/calls.ts';
+import { recipeWrite } from '../../internal/handover.ts';
+import { cancelRun } from './cancel-run.ts';
+import { findJobs } from './find-jobs.ts';
+import { newRecord, parseRecord } from '../record/job-record.ts';
 import {
   INSTANCES,
   jobPath,
@@ -22,10 +22,10 @@ import {
   startOfPause,
   type JobZnodes,
   type Pause,
-} from '../record/job-znodes.js';
-import { reopen } from './retry-rules.js';
-import { jobStatusOf, toRun, type JobRun, type JobStatus } from './job-status.js';
-import { rewordError } from '../../internal/reword-error.js';
+} from '../record/job-znodes.ts';
+import { reopen } from './retry-rules.ts';
+import { jobStatusOf, toRun, type JobRun, type JobStatus } from './job-status.ts';
+import { rewordError } from '../../internal/reword-error.ts';
 
 /** How often `remove` searches again. Other clients' commands could otherwise delay it for ever. */
 const RACES_MAX = 8;

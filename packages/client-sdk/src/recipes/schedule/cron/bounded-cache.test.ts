@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { BoundedCache } from './bounded-cache.js';
+import { BoundedCache } from './bounded-cache.ts';
 
 it('computes a value again only after newer ones have filled the cache', () => {
   const cache = new BoundedCache<number>(2);

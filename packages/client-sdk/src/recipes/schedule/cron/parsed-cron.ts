@@ -1,7 +1,7 @@
 /** A cron expression without a zone. A list has far fewer of these than of their pairs. */
 import { CronDate, CronPattern } from 'croner';
-import { BoundedCache } from './bounded-cache.js';
-import { splitCron, withExplicitRanges } from './cron-fields.js';
+import { BoundedCache } from './bounded-cache.ts';
+import { splitCron, withExplicitRanges } from './cron-fields.ts';
 
 /** No zone's clocks had shown this time when 1970 began in UTC. */
 const SAMPLE_FROM_MS = 2 * 86_400_000;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { withExplicitRanges } from './cron-fields.js';
-import { jobSettingsOf } from '../job-settings.js';
-import { Timetable } from './timetable.js';
+import { withExplicitRanges } from './cron-fields.ts';
+import { jobSettingsOf } from '../job-settings.ts';
+import { Timetable } from './timetable.ts';
 
 const SATURDAY_MS = Date.parse('2030-01-05T07:20Z');
 const settings = (cron: string, timeZone?: string) =>

@@ -1,8 +1,8 @@
 /** Expressions and zones that mean something else in another scheduler. */
 import { CronPattern } from 'croner';
-import { badArguments, describeValue } from '../../../base/options/validate.js';
-import { joinCron, splitCron, withExplicitRanges, type CronFields } from './cron-fields.js';
-import type { Expression } from '../record/job-record.js';
+import { badArguments, describeValue } from '../../../base/options/validate.ts';
+import { joinCron, splitCron, withExplicitRanges, type CronFields } from './cron-fields.ts';
+import type { Expression } from '../record/job-record.ts';
 
 const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT', 'SUN'];
 /** A number after `/` or `#` is a count. */

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { Cron } from 'croner';
 import { expect, it } from 'vitest';
-import { withExplicitRanges } from './cron-fields.js';
-import { Timetable } from './timetable.js';
+import { withExplicitRanges } from './cron-fields.ts';
+import { Timetable } from './timetable.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 import { CronPattern } from 'croner';
 import { expect, it, vi } from 'vitest';
-import { ParsedCron } from './parsed-cron.js';
-import { Timetable, timetableOf } from './timetable.js';
+import { ParsedCron } from './parsed-cron.ts';
+import { Timetable, timetableOf } from './timetable.ts';
 
 it.each([
   ['30 2,14 * * *', 'Europe/Berlin', '2024-03-30T14:00Z', ['2024-03-31T01:00Z', '2024-03-31T12:30Z']],

@@ -1,8 +1,8 @@
-import { badArguments, describeValue } from '../../../base/options/validate.js';
-import { BoundedCache } from './bounded-cache.js';
-import type { Expression } from '../record/job-record.js';
-import { parseCron, type ParsedCron } from './parsed-cron.js';
-import { DAY_MS, firstReaching, isNearClockChange, isTimeZone, nextClockChange, wallTimeAt } from './wall-clock.js';
+import { badArguments, describeValue } from '../../../base/options/validate.ts';
+import { BoundedCache } from './bounded-cache.ts';
+import type { Expression } from '../record/job-record.ts';
+import { parseCron, type ParsedCron } from './parsed-cron.ts';
+import { DAY_MS, firstReaching, isNearClockChange, isTimeZone, nextClockChange, wallTimeAt } from './wall-clock.ts';
 
 const EXAMPLE = "Pass minute, hour, day, month and weekday, such as '0 3 * * *'. Seconds may come first";
 const LENGTH_MAX = 1_000;

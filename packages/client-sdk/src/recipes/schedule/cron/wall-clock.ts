@@ -1,6 +1,6 @@
 /** A wall time is what the clocks of a zone show, in milliseconds since they showed 1970. */
 import { CronDate } from 'croner';
-import { BoundedCache } from './bounded-cache.js';
+import { BoundedCache } from './bounded-cache.ts';
 
 /** More than any offset from UTC, and less than half of the time between two clock changes. */
 export const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { trackClockStep } from './clock-step.js';
-import { newRecord, type JobRecord } from '../record/job-record.js';
-import type { Pause } from '../record/job-znodes.js';
+import { trackClockStep } from './clock-step.ts';
+import { newRecord, type JobRecord } from '../record/job-record.ts';
+import type { Pause } from '../record/job-znodes.ts';
 
 const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000];
 const NOW = Date.parse('2027-01-01');

@@ -2,8 +2,8 @@
  * A clock that shows a time before a job's plan is either wrong, or has just been corrected. Only
  * duration tells these apart, so the job holds its plan for a while before it accepts the step.
  */
-import { CLOCK_STEP_MS_MAX, type JobRecord } from '../record/job-record.js';
-import type { Pause } from '../record/job-znodes.js';
+import { CLOCK_STEP_MS_MAX, type JobRecord } from '../record/job-record.ts';
+import type { Pause } from '../record/job-znodes.ts';
 
 /** Long enough for the time synchronization of a machine that has booted with a wrong clock. */
 const HOLD_MS = 120_000;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { trackDisagreement } from './cron-disagreement.js';
-import { newRecord, type Disagreement } from '../record/job-record.js';
-import type { JobInstance, JobZnodes } from '../record/job-znodes.js';
-import { jobStatusOf } from '../admin/job-status.js';
+import { trackDisagreement } from './cron-disagreement.ts';
+import { newRecord, type Disagreement } from '../record/job-record.ts';
+import type { JobInstance, JobZnodes } from '../record/job-znodes.ts';
+import { jobStatusOf } from '../admin/job-status.ts';
 
 const MINUTE = 60_000;
 /** An instance's expression, and the minutes of its start and its end. */

@@ -2,8 +2,8 @@
  * Instances of a job that have different expressions. That is normal during a deploy. If it lasts,
  * a deploy is stuck, or two services use one name.
  */
-import { isSameExpression, type Disagreement, type Expression } from '../record/job-record.js';
-import type { JobInstance } from '../record/job-znodes.js';
+import { isSameExpression, type Disagreement, type Expression } from '../record/job-record.ts';
+import type { JobInstance } from '../record/job-znodes.ts';
 
 /** Covers a rolling deploy that changes the expression. */
 export const DISAGREEMENT_MS_MAX = 3_600_000;

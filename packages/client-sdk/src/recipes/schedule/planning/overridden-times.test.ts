@@ -1,13 +1,13 @@
 import { sample } from '@zkl/dev-tools/sample';
 import { seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
-import { openFailure } from '../admin/retry-rules.js';
-import type { Stat } from '../../../base/api/results.js';
-import { newRecord, parseRecord, type EndedRun, type Expression, type JobRecord } from '../record/job-record.js';
-import type { JobInstance, Pause } from '../record/job-znodes.js';
-import { skipOverriddenTimes } from './overridden-times.js';
-import { endAttempt, plan, startAttempt } from './plan.js';
-import { timetableOf } from '../cron/timetable.js';
+import { openFailure } from '../admin/retry-rules.ts';
+import type { Stat } from '../../../base/api/results.ts';
+import { newRecord, parseRecord, type EndedRun, type Expression, type JobRecord } from '../record/job-record.ts';
+import type { JobInstance, Pause } from '../record/job-znodes.ts';
+import { skipOverriddenTimes } from './overridden-times.ts';
+import { endAttempt, plan, startAttempt } from './plan.ts';
+import { timetableOf } from '../cron/timetable.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_START_MS = Date.UTC(2027, 0, 1);

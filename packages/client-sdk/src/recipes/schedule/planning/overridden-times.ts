@@ -11,9 +11,9 @@ import {
   type EndedRun,
   type JobRecord,
   type RunRecord,
-} from '../record/job-record.js';
-import type { JobZnodes, Pause } from '../record/job-znodes.js';
-import { timetableOf } from '../cron/timetable.js';
+} from '../record/job-record.ts';
+import type { JobZnodes, Pause } from '../record/job-znodes.ts';
+import { timetableOf } from '../cron/timetable.ts';
 
 /** A new `reason` would break programs that handle all of them, so the `error` has the cause. */
 export const OVERRIDDEN = 'A newer instance had another expression or zone';

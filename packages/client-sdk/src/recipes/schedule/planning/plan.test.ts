@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Stat } from '../../../base/api/results.js';
-import { newRecord, parseRecord, type JobRecord } from '../record/job-record.js';
-import { endAttempt, lastSuccessBefore, plan, startAttempt, type Result, type PlanInputs } from './plan.js';
-import type { JobZnodes } from '../record/job-znodes.js';
-import { jobStatusOf } from '../admin/job-status.js';
+import type { Stat } from '../../../base/api/results.ts';
+import { newRecord, parseRecord, type JobRecord } from '../record/job-record.ts';
+import { endAttempt, lastSuccessBefore, plan, startAttempt, type Result, type PlanInputs } from './plan.ts';
+import type { JobZnodes } from '../record/job-znodes.ts';
+import { jobStatusOf } from '../admin/job-status.ts';
 
 const at = (text: string): number => Date.parse(`${text}Z`);
 const iso = (ms: number): string => new Date(ms).toISOString().slice(0, 16);

@@ -2,13 +2,13 @@
  * The rules of a schedule, as pure functions from one record to the next. A time leaves one field
  * of the record only in the write that puts it into another, so no crash can lose it.
  */
-import { isPlanAhead, PUNCTUAL_MS, trackClockStep } from './clock-step.js';
-import { trackDisagreement } from './cron-disagreement.js';
-import { RUNS_MAX, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from '../record/job-record.js';
-import type { JobZnodes, Pause } from '../record/job-znodes.js';
-import { offPeriodsOf } from './unlisted-periods.js';
-import { skipOverriddenTimes } from './overridden-times.js';
-import { timetableOf } from '../cron/timetable.js';
+import { isPlanAhead, PUNCTUAL_MS, trackClockStep } from './clock-step.ts';
+import { trackDisagreement } from './cron-disagreement.ts';
+import { RUNS_MAX, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from '../record/job-record.ts';
+import type { JobZnodes, Pause } from '../record/job-znodes.ts';
+import { offPeriodsOf } from './unlisted-periods.ts';
+import { skipOverriddenTimes } from './overridden-times.ts';
+import { timetableOf } from '../cron/timetable.ts';
 
 const ERROR_LENGTH_MAX = 500;
 export const ATTEMPTS_MAX = 1_000;

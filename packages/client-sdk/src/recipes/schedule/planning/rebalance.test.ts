@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { newRecord } from '../record/job-record.js';
-import type { JobInstance } from '../record/job-znodes.js';
-import { endAttempt } from './plan.js';
-import { planMove } from './rebalance.js';
+import { newRecord } from '../record/job-record.ts';
+import type { JobInstance } from '../record/job-znodes.ts';
+import { endAttempt } from './plan.ts';
+import { planMove } from './rebalance.ts';
 
 const IDLE = { ...newRecord({ cron: '0 3 * * *', timeZone: 'UTC' }), nextAt: 100_000 };
 const instance = (czxid: number) => ({ stat: { czxid: (1n << 32n) + BigInt(czxid) } }) as JobInstance;

@@ -7,10 +7,10 @@
  * A move only rotates the queue. If it could also reorder it, the faster processes would overtake
  * the others in all queues, and get most jobs of a later time.
  */
-import { hashText } from '../../internal/hash-text.js';
-import type { JobRecord } from '../record/job-record.js';
-import type { JobZnodes } from '../record/job-znodes.js';
-import { isInterrupted } from './plan.js';
+import { hashText } from '../../internal/hash-text.ts';
+import type { JobRecord } from '../record/job-record.ts';
+import type { JobZnodes } from '../record/job-znodes.ts';
+import { isInterrupted } from './plan.ts';
 
 /**
  * A job moves this long before its time. A deploy therefore moves no idle job, and the session of a

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import type { Session, SessionState } from '../../../client/api/session.js';
-import { newRecord } from '../record/job-record.js';
-import type { PlanInputs } from './plan.js';
-import { noteSession, postponeSkipUntil } from './reconnect-grace.js';
+import type { Session, SessionState } from '../../../client/api/session.ts';
+import { newRecord } from '../record/job-record.ts';
+import type { PlanInputs } from './plan.ts';
+import { noteSession, postponeSkipUntil } from './reconnect-grace.ts';
 
 const POLICY = { attempts: 1, retryDelayMs: 0, catchUpMs: Infinity };
 const EXPRESSION = { cron: '*/10 * * * * *', timeZone: 'UTC' };

@@ -2,10 +2,10 @@
  * An outage can end the registrations of the instances that kept a job. Until they have registered
  * again, the absence of another instance looks like an off period of all.
  */
-import type { Session } from '../../../client/api/session.js';
-import type { JobRecord } from '../record/job-record.js';
-import { offPeriodsOf } from './unlisted-periods.js';
-import { plan, type Policy, type PlanInputs } from './plan.js';
+import type { Session } from '../../../client/api/session.ts';
+import type { JobRecord } from '../record/job-record.ts';
+import { offPeriodsOf } from './unlisted-periods.ts';
+import { plan, type Policy, type PlanInputs } from './plan.ts';
 
 /** How much later than this instance the others may reconnect after an outage. */
 const RECONNECT_SPREAD_MS = 3_000;

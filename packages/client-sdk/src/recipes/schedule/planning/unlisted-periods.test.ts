@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import type { JobInstance } from '../record/job-znodes.js';
-import { AbsenceLog, offPeriodsOf } from './unlisted-periods.js';
+import type { JobInstance } from '../record/job-znodes.ts';
+import { AbsenceLog, offPeriodsOf } from './unlisted-periods.ts';
 
 const registered = (ctime: number, durations = {}) => ({ stat: { ctime }, ...durations }) as JobInstance;
 const without = (from: number, until: number) => registered(until + 5, { offMs: until - from, onMs: 5 });

@@ -2,7 +2,7 @@
  * A long run, an outage or the session of a killed instance keeps the record of a job that has been
  * left out of the lists. If the job returns, the times at which no instance had it must not run.
  */
-import type { JobInstance, Pause } from '../record/job-znodes.js';
+import type { JobInstance, Pause } from '../record/job-znodes.ts';
 
 /** How many earlier absences a registration holds. They matter only within one run or outage. */
 const EARLIER_MAX = 4;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseRecord } from './job-record.js';
+import { parseRecord } from './job-record.ts';
 
 const RUN = { scheduledAt: 1, attempts: 1 };
 const VALID = { format: 1, cron: '@daily', timeZone: 'UTC', runs: [] };

@@ -2,8 +2,8 @@
  * The JSON in a job's znode, which is a stored format: see docs/internals/data-format.md. Times are
  * milliseconds since 1970 on the leader's clock. Writers keep fields that they do not know.
  */
-import { makeError } from '../../../base/api/zkl-error.js';
-import { parseObject } from '../../internal/parse-object.js';
+import { makeError } from '../../../base/api/zkl-error.ts';
+import { parseObject } from '../../internal/parse-object.ts';
 
 const FORMAT = 1;
 /** The range of `Date`. */

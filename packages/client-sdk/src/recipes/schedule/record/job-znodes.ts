@@ -3,14 +3,14 @@
  * commands create and delete children, so they cannot make the record of a running job fail.
  */
 import { findPathProblem } from '@zkl/wire';
-import type { CallOptions } from '../../../base/api/call-options.js';
-import type { Child, Stat } from '../../../base/api/results.js';
-import { requirePath } from '../../../base/options/path.js';
-import { badArguments, describeValue } from '../../../base/options/validate.js';
-import type { Calls } from '../../../client/api/calls.js';
-import { decodeText } from '../../../engine/codec/znode-data.js';
-import { parseObject } from '../../internal/parse-object.js';
-import { type Expression } from './job-record.js';
+import type { CallOptions } from '../../../base/api/call-options.ts';
+import type { Child, Stat } from '../../../base/api/results.ts';
+import { requirePath } from '../../../base/options/path.ts';
+import { badArguments, describeValue } from '../../../base/options/validate.ts';
+import type { Calls } from '../../../client/api/calls.ts';
+import { decodeText } from '../../../engine/codec/znode-data.ts';
+import { parseObject } from '../../internal/parse-object.ts';
+import { type Expression } from './job-record.ts';
 
 export const SCHEDULES_PATH = '/schedules';
 

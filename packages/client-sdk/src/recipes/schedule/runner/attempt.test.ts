@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Session } from '../../../client/api/session.js';
-import { INTERNALS } from '../../../client/internals.js';
-import { fakeInternals } from '../../../testing/fake-internals.js';
-import { SessionHolding } from '../../internal/ownership/holding.js';
-import type { ScheduledRun } from '../../schedule.js';
-import { Attempt } from './attempt.js';
-import { newRecord, type JobRecord } from '../record/job-record.js';
-import type { JobSettings } from '../job-settings.js';
-import type { Reading, FencedJob } from './fenced-job-store.js';
+import type { Session } from '../../../client/api/session.ts';
+import { INTERNALS } from '../../../client/internals.ts';
+import { fakeInternals } from '../../../testing/fake-internals.ts';
+import { SessionHolding } from '../../internal/ownership/holding.ts';
+import type { ScheduledRun } from '../../schedule.ts';
+import { Attempt } from './attempt.ts';
+import { newRecord, type JobRecord } from '../record/job-record.ts';
+import type { JobSettings } from '../job-settings.ts';
+import type { Reading, FencedJob } from './fenced-job-store.ts';
 
 const PLANNED: JobRecord = {
   ...newRecord({ cron: '* * * * *', timeZone: 'UTC' }),

@@ -1,21 +1,21 @@
-import { makeError, waitTimeout } from '../../../base/api/zkl-error.js';
-import { errorText } from '../../../base/redaction/error-text.js';
-import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.js';
-import { joinSignals } from '../../../base/signals/join-signals.js';
-import { onAbort } from '../../../base/signals/on-abort.js';
-import { closedError } from '../../../engine/work/shutdown-drain.js';
-import type { Task } from '../../../engine/work/async-task-context.js';
-import { Work } from '../../../engine/work/run-user-function.js';
-import type { SessionHolding } from '../../internal/ownership/holding.js';
-import { diagnosticsOf, drainOf, internalsOf } from '../../internal/internals-of.js';
-import type { SessionUse } from '../../internal/sessions/shared-session.js';
-import { JobStop } from './job-stop.js';
-import { CancelWatch } from '../../internal/ownership/cancel-watch.js';
-import type { JobRecord } from '../record/job-record.js';
-import { CANCELLED, endAttempt, lastSuccessBefore, startAttempt, type Result } from '../planning/plan.js';
-import type { JobSettings } from '../job-settings.js';
-import type { Reading, FencedJob } from './fenced-job-store.js';
-import { handOver } from '../../internal/handover.js';
+import { makeError, waitTimeout } from '../../../base/api/zkl-error.ts';
+import { errorText } from '../../../base/redaction/error-text.ts';
+import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
+import { joinSignals } from '../../../base/signals/join-signals.ts';
+import { onAbort } from '../../../base/signals/on-abort.ts';
+import { closedError } from '../../../engine/work/shutdown-drain.ts';
+import type { Task } from '../../../engine/work/async-task-context.ts';
+import { Work } from '../../../engine/work/run-user-function.ts';
+import type { SessionHolding } from '../../internal/ownership/holding.ts';
+import { diagnosticsOf, drainOf, internalsOf } from '../../internal/internals-of.ts';
+import type { SessionUse } from '../../internal/sessions/shared-session.ts';
+import { JobStop } from './job-stop.ts';
+import { CancelWatch } from '../../internal/ownership/cancel-watch.ts';
+import type { JobRecord } from '../record/job-record.ts';
+import { CANCELLED, endAttempt, lastSuccessBefore, startAttempt, type Result } from '../planning/plan.ts';
+import type { JobSettings } from '../job-settings.ts';
+import type { Reading, FencedJob } from './fenced-job-store.ts';
+import { handOver } from '../../internal/handover.ts';
 
 /** One call of a job's function, from the write that announces it to the write of its result. */
 export class Attempt {

@@ -3,10 +3,10 @@
  * as a success. On one client that is a mistake: a copied name, or a hot reload, after which the
  * old code would keep running unnoticed.
  */
-import { badArguments } from '../../../base/options/validate.js';
-import type { Drain } from '../../../engine/work/shutdown-drain.js';
-import { drainOf } from '../../internal/internals-of.js';
-import type { JobSettings } from '../job-settings.js';
+import { badArguments } from '../../../base/options/validate.ts';
+import type { Drain } from '../../../engine/work/shutdown-drain.ts';
+import { drainOf } from '../../internal/internals-of.ts';
+import type { JobSettings } from '../job-settings.ts';
 
 /** By the drain of a client, the paths of its open jobs. */
 type OpenJobs = WeakMap<Drain, Set<string>>;

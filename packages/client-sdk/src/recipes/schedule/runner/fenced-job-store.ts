@@ -1,12 +1,12 @@
-import type { Transaction, TransactionResult } from '../../../base/api/transaction.js';
-import { isZklError } from '../../../base/api/zkl-error.js';
-import { ifPermitted } from '../../../base/runtime/try-node-api.js';
-import { onAbort } from '../../../base/signals/on-abort.js';
-import type { Session } from '../../../client/api/session.js';
-import { decodeText } from '../../../engine/codec/znode-data.js';
-import { lostError, type Contender } from '../../lock-queue/contender.js';
-import { pause } from '../../internal/retry.js';
-import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.js';
+import type { Transaction, TransactionResult } from '../../../base/api/transaction.ts';
+import { isZklError } from '../../../base/api/zkl-error.ts';
+import { ifPermitted } from '../../../base/runtime/try-node-api.ts';
+import { onAbort } from '../../../base/signals/on-abort.ts';
+import type { Session } from '../../../client/api/session.ts';
+import { decodeText } from '../../../engine/codec/znode-data.ts';
+import { lostError, type Contender } from '../../lock-queue/contender.ts';
+import { pause } from '../../internal/retry.ts';
+import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.ts';
 import {
   newRecord,
   parseRecord,
@@ -14,13 +14,13 @@ import {
   type JobRecord,
   type OpenRun,
   type RunRecord,
-} from '../record/job-record.js';
-import { PAUSED, readJob, RUN_NOW, RUNNERS_ZNODE, type JobZnodes } from '../record/job-znodes.js';
-import type { PlanInputs } from '../planning/plan.js';
-import { paced } from './request-pacing.js';
-import { watchOrPoll } from './watch-or-poll.js';
-import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.js';
-import { failAs } from '../../internal/reword-error.js';
+} from '../record/job-record.ts';
+import { PAUSED, readJob, RUN_NOW, RUNNERS_ZNODE, type JobZnodes } from '../record/job-znodes.ts';
+import type { PlanInputs } from '../planning/plan.ts';
+import { paced } from './request-pacing.ts';
+import { watchOrPoll } from './watch-or-poll.ts';
+import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.ts';
+import { failAs } from '../../internal/reword-error.ts';
 
 /** From this difference on, either the leader's clock or this machine's counts as wrong. */
 const SKEW_MS_MAX = 60_000;

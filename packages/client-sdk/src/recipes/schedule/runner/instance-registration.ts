@@ -1,12 +1,12 @@
-import { isZklError } from '../../../base/api/zkl-error.js';
-import type { Session } from '../../../client/api/session.js';
-import { ensureParent, releaseZnode, RECIPE_CALL_OPTIONS, type OwnZnode } from '../../internal/ownership/own-znode.js';
-import { isSameExpression, newRecord, type Expression } from '../record/job-record.js';
-import { INSTANCES, LISTED_DATA, RUNNERS_ZNODE, RUNNERS_DATA } from '../record/job-znodes.js';
-import type { Absences } from '../planning/unlisted-periods.js';
-import { paced } from './request-pacing.js';
-import type { JobSettings } from '../job-settings.js';
-import { rewordError, failAs } from '../../internal/reword-error.js';
+import { isZklError } from '../../../base/api/zkl-error.ts';
+import type { Session } from '../../../client/api/session.ts';
+import { ensureParent, releaseZnode, RECIPE_CALL_OPTIONS, type OwnZnode } from '../../internal/ownership/own-znode.ts';
+import { isSameExpression, newRecord, type Expression } from '../record/job-record.ts';
+import { INSTANCES, LISTED_DATA, RUNNERS_ZNODE, RUNNERS_DATA } from '../record/job-znodes.ts';
+import type { Absences } from '../planning/unlisted-periods.ts';
+import { paced } from './request-pacing.ts';
+import type { JobSettings } from '../job-settings.ts';
+import { rewordError, failAs } from '../../internal/reword-error.ts';
 
 /** An instance's child of `instances`. It outlives errors, because its age has a meaning. */
 export class Registration {

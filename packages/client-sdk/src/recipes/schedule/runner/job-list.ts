@@ -1,19 +1,19 @@
-import { isZklError, type ZklError } from '../../../base/api/zkl-error.js';
-import { badArguments, onlyKnown, describeValue } from '../../../base/options/validate.js';
-import { onAbort } from '../../../base/signals/on-abort.js';
-import type { Client } from '../../../client/api/client.js';
-import { diagnosticsOf, internalsOf, untilClosing } from '../../internal/internals-of.js';
-import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.js';
-import { SessionUse } from '../../internal/sessions/shared-session.js';
-import { reportJob } from './job-telemetry.js';
-import { reserveJob } from './duplicate-jobs.js';
-import { parseRecord, type Expression } from '../record/job-record.js';
-import { readJob } from '../record/job-znodes.js';
-import { AbsenceLog } from '../planning/unlisted-periods.js';
-import { Runner } from './runner.js';
-import { jobSettingsOf, type JobSettings, type ScheduledRun, type ScheduleOptions } from '../job-settings.js';
-import { timetableOf } from '../cron/timetable.js';
-import { UnlistedJobs } from './unlisted-jobs.js';
+import { isZklError, type ZklError } from '../../../base/api/zkl-error.ts';
+import { badArguments, onlyKnown, describeValue } from '../../../base/options/validate.ts';
+import { onAbort } from '../../../base/signals/on-abort.ts';
+import type { Client } from '../../../client/api/client.ts';
+import { diagnosticsOf, internalsOf, untilClosing } from '../../internal/internals-of.ts';
+import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.ts';
+import { SessionUse } from '../../internal/sessions/shared-session.ts';
+import { reportJob } from './job-telemetry.ts';
+import { reserveJob } from './duplicate-jobs.ts';
+import { parseRecord, type Expression } from '../record/job-record.ts';
+import { readJob } from '../record/job-znodes.ts';
+import { AbsenceLog } from '../planning/unlisted-periods.ts';
+import { Runner } from './runner.ts';
+import { jobSettingsOf, type JobSettings, type ScheduledRun, type ScheduleOptions } from '../job-settings.ts';
+import { timetableOf } from '../cron/timetable.ts';
+import { UnlistedJobs } from './unlisted-jobs.ts';
 
 /** Options of `scheduleEach`, which apply to all its jobs. */
 export type ScheduleEachOptions = Omit<ScheduleOptions, 'cron'>;

@@ -1,5 +1,5 @@
-import { graceMsOf } from '../../../base/options/close-options.js';
-import { diagnosticsOf } from '../../internal/internals-of.js';
+import { graceMsOf } from '../../../base/options/close-options.ts';
+import { diagnosticsOf } from '../../internal/internals-of.ts';
 
 /** Why a job is stopping, if the application has closed it with a grace period of its own. */
 export class JobStop extends Error {

@@ -1,6 +1,6 @@
-import { internalsOf } from '../../internal/internals-of.js';
-import type { JobSettings } from '../job-settings.js';
-import { timetableOf } from '../cron/timetable.js';
+import { internalsOf } from '../../internal/internals-of.ts';
+import type { JobSettings } from '../job-settings.ts';
+import { timetableOf } from '../cron/timetable.ts';
 
 /** Reports a job to the client's observer, and returns the settings to run it with. */
 export function reportJob(client: object, settings: JobSettings): JobSettings {

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
-import type { Session } from '../../../client/api/session.js';
-import { paced } from './request-pacing.js';
+import type { Session } from '../../../client/api/session.ts';
+import { paced } from './request-pacing.ts';
 
 it('steps beyond the window wait, survive a failure, and do not start after an abort', async () => {
   const [session, kept, retired] = [{} as Session, new AbortController(), new AbortController()];

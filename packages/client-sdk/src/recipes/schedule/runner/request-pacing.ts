@@ -3,7 +3,7 @@
  * they would block the event loop, delay the session's other calls, and keep their temporary
  * objects for long enough that the heap doubles.
  */
-import type { Session } from '../../../client/api/session.js';
+import type { Session } from '../../../client/api/session.ts';
 
 const STEPS_MAX = 256;
 

@@ -1,13 +1,13 @@
-import { isZklError } from '../../../base/api/zkl-error.js';
-import type { Client } from '../../../client/api/client.js';
-import type { Session } from '../../../client/api/session.js';
-import { diagnosticsOf } from '../../internal/internals-of.js';
-import { pause } from '../../internal/retry.js';
-import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.js';
-import { SessionUse } from '../../internal/sessions/shared-session.js';
-import { INSTANCES, LISTED_DATA } from '../record/job-znodes.js';
-import { Schedules } from '../admin/schedules.js';
-import type { JobSettings } from '../job-settings.js';
+import { isZklError } from '../../../base/api/zkl-error.ts';
+import type { Client } from '../../../client/api/client.ts';
+import type { Session } from '../../../client/api/session.ts';
+import { diagnosticsOf } from '../../internal/internals-of.ts';
+import { pause } from '../../internal/retry.ts';
+import { RECIPE_CALL_OPTIONS } from '../../internal/ownership/own-znode.ts';
+import { SessionUse } from '../../internal/sessions/shared-session.ts';
+import { INSTANCES, LISTED_DATA } from '../record/job-znodes.ts';
+import { Schedules } from '../admin/schedules.ts';
+import type { JobSettings } from '../job-settings.ts';
 
 /** The delay between the checks of jobs that still have instances doubles within these limits. */
 const CHECK_MS_MIN = 50;

@@ -1,7 +1,7 @@
-import { isZklError } from '../../../base/api/zkl-error.js';
-import type { Session } from '../../../client/api/session.js';
-import { diagnosticsOf } from '../../internal/internals-of.js';
-import { pause } from '../../internal/retry.js';
+import { isZklError } from '../../../base/api/zkl-error.ts';
+import type { Session } from '../../../client/api/session.ts';
+import { diagnosticsOf } from '../../internal/internals-of.ts';
+import { pause } from '../../internal/retry.ts';
 
 /** A job polls after a tenth of the time that it has waited, within these limits. */
 const POLL_MS_MIN = 250;

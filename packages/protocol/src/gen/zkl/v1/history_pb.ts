@@ -6,8 +6,8 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ReadOptions, ResponseHeader, Stat } from "./common_pb.js";
-import { file_zkl_v1_common } from "./common_pb.js";
+import type { ReadOptions, ResponseHeader, Stat } from "./common_pb.ts";
+import { file_zkl_v1_common } from "./common_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

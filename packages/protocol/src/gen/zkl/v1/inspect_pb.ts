@@ -6,12 +6,12 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Level, ListMembersResponse, MemberRole, Role, StatusResponse } from "./cluster_pb.js";
-import { file_zkl_v1_cluster } from "./cluster_pb.js";
-import type { ReadOptions, ResponseHeader } from "./common_pb.js";
-import { file_zkl_v1_common } from "./common_pb.js";
-import type { ChangeType } from "./watch_pb.js";
-import { file_zkl_v1_watch } from "./watch_pb.js";
+import type { Level, ListMembersResponse, MemberRole, Role, StatusResponse } from "./cluster_pb.ts";
+import { file_zkl_v1_cluster } from "./cluster_pb.ts";
+import type { ReadOptions, ResponseHeader } from "./common_pb.ts";
+import { file_zkl_v1_common } from "./common_pb.ts";
+import type { ChangeType } from "./watch_pb.ts";
+import { file_zkl_v1_watch } from "./watch_pb.ts";
 import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**

@@ -6,10 +6,10 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ErrorDetail, ResponseHeader, SessionRef, WriteId } from "./common_pb.js";
-import { file_zkl_v1_common } from "./common_pb.js";
-import type { WatchBatch } from "./watch_pb.js";
-import { file_zkl_v1_watch } from "./watch_pb.js";
+import type { ErrorDetail, ResponseHeader, SessionRef, WriteId } from "./common_pb.ts";
+import { file_zkl_v1_common } from "./common_pb.ts";
+import type { WatchBatch } from "./watch_pb.ts";
+import { file_zkl_v1_watch } from "./watch_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

@@ -6,8 +6,8 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ErrorDetail, ResponseHeader, Stat } from "./common_pb.js";
-import { file_zkl_v1_common } from "./common_pb.js";
+import type { ErrorDetail, ResponseHeader, Stat } from "./common_pb.ts";
+import { file_zkl_v1_common } from "./common_pb.ts";
 import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**

@@ -1,7 +1,7 @@
 import type { DescService } from '@bufbuild/protobuf';
 import { Code, type ConnectRouter } from '@connectrpc/connect';
 import { grpcReflectionV1, grpcReflectionV1alpha } from '@zkl/protocol';
-import { DescriptorIndex } from './descriptor-index.js';
+import { DescriptorIndex } from './descriptor-index.ts';
 
 /**
  * The part of a Connect router that reflection needs. It is declared here so that applications that

@@ -3,14 +3,14 @@ import { request, type IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { checkServerIdentity, connect, type SecureContext, type TLSSocket } from 'node:tls';
-import { ServerError } from '../../../base/errors/server-error.js';
-import { parseAddress } from '../../../options/parse-member-addresses.js';
-import type { ServerOptions } from '../../../options/resolve-options.js';
-import type { Until } from '../../restore-point.js';
-import type { findSource } from '../find-source.js';
-import type { Source } from '../source-state.js';
-import { sourceCredentialsOf } from './source-credentials.js';
-import { decodeSource } from './source-stream.js';
+import { ServerError } from '../../../base/errors/server-error.ts';
+import { parseAddress } from '../../../options/parse-member-addresses.ts';
+import type { ServerOptions } from '../../../options/resolve-options.ts';
+import type { Until } from '../../restore-point.ts';
+import type { findSource } from '../find-source.ts';
+import type { Source } from '../source-state.ts';
+import { sourceCredentialsOf } from './source-credentials.ts';
+import { decodeSource } from './source-stream.ts';
 
 /** The other pod may still be starting, and DNS may have cached that it has no address. */
 const CONNECT_WAIT_MS = 120_000;

@@ -5,14 +5,14 @@ import { createServer, type Server } from 'node:net';
 import { resolve, sep } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { TLSSocket } from 'node:tls';
-import { ServerError } from '../../../base/errors/server-error.js';
-import type { ServerOptions } from '../../../options/resolve-options.js';
-import type { Until } from '../../restore-point.js';
-import { findSource } from '../find-source.js';
-import { reasonOf } from '../restore-checks.js';
-import type { Source } from '../source-state.js';
-import { sourceCredentialsOf } from './source-credentials.js';
-import { encodeSource } from './source-stream.js';
+import { ServerError } from '../../../base/errors/server-error.ts';
+import type { ServerOptions } from '../../../options/resolve-options.ts';
+import type { Until } from '../../restore-point.ts';
+import { findSource } from '../find-source.ts';
+import { reasonOf } from '../restore-checks.ts';
+import type { Source } from '../source-state.ts';
+import { sourceCredentialsOf } from './source-credentials.ts';
+import { encodeSource } from './source-stream.ts';
 
 const CONNECTIONS_MAX = 64;
 /** Frees the connection of a caller that does not authenticate, or that has stopped reading. */

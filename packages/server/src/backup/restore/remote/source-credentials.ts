@@ -1,11 +1,11 @@
 import { createHmac } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
-import { silentLogger } from '../../../base/logging/logger.js';
-import { ServerError } from '../../../base/errors/server-error.js';
-import { WatchedFiles } from '../../../base/files/watched-files.js';
-import type { ServerOptions } from '../../../options/resolve-options.js';
-import { watchSecrets } from '../../../peer/connection/peer-security.js';
-import { ServerTls } from '../../../security/tls/server-tls.js';
+import { silentLogger } from '../../../base/logging/logger.ts';
+import { ServerError } from '../../../base/errors/server-error.ts';
+import { WatchedFiles } from '../../../base/files/watched-files.ts';
+import type { ServerOptions } from '../../../options/resolve-options.ts';
+import { watchSecrets } from '../../../peer/connection/peer-security.ts';
+import { ServerTls } from '../../../security/tls/server-tls.ts';
 
 export interface SourceCredentials {
   readonly secureContext: SecureContext;

@@ -9,10 +9,10 @@
 import { randomInt } from 'node:crypto';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ClusterLimits, LevelPlan } from '@zkl/wire';
-import type { MemberAddress } from '../../../options/parse-member-addresses.js';
-import { hexOf } from '../../../replica/generate-ids.js';
-import { idOf } from '../../backup-file.js';
-import type { Source } from '../source-state.js';
+import type { MemberAddress } from '../../../options/parse-member-addresses.ts';
+import { hexOf } from '../../../replica/generate-ids.ts';
+import { idOf } from '../../backup-file.ts';
+import type { Source } from '../source-state.ts';
 
 interface Head {
   readonly source: Omit<Source, 'state' | 'members'>;

@@ -6,10 +6,10 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { StateDigest } from "./about_pb.js";
-import { file_zkl_peer_v1_about } from "./about_pb.js";
-import type { MemberReport, ServerClients, SessionInfo } from "../../v1/inspect_pb.js";
-import { file_zkl_v1_inspect } from "../../v1/inspect_pb.js";
+import type { StateDigest } from "./about_pb.ts";
+import { file_zkl_peer_v1_about } from "./about_pb.ts";
+import type { MemberReport, ServerClients, SessionInfo } from "../../v1/inspect_pb.ts";
+import { file_zkl_v1_inspect } from "../../v1/inspect_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
