@@ -3,7 +3,7 @@ import { freshProgram } from '@zkl/dev-tools/fresh-program';
 
 /**
  * Global setup of the tests that start processes. Bundles `zkl-server` and `zkl` with their
- * dependencies, because a bundle starts several times faster than the sources do through tsx.
+ * dependencies, because a bundle starts several times faster than the sources do.
  */
 export async function setup(): Promise<void> {
   const [server, cli] = await Promise.all([

@@ -20,7 +20,7 @@ export interface RunningProgram extends AsyncDisposable {
   signal(name: NodeJS.Signals): void;
 }
 
-/** Starts a program of `programs/` from a bundle, which loads much faster than through tsx. */
+/** Starts a program of `programs/` from a bundle, which loads much faster than the sources. */
 export async function startProgram(file: string, words: readonly string[]): Promise<RunningProgram> {
   const program = fileURLToPath(await freshProgram(`tests/sdk/programs/${file}`));
   const child = spawn(process.execPath, [program, ...words], {

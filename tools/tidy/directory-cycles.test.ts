@@ -4,7 +4,7 @@ import { directoryCycleFindings } from './directory-cycles.ts';
 it('sibling directories that import each other are a cycle, also through different files', () => {
   const file = (path: string, specifier?: string) => ({
     path: `packages/p/src/${path}.ts`,
-    text: specifier === undefined ? '' : `import '${specifier}.js';\n`,
+    text: specifier === undefined ? '' : `import '${specifier}.ts';\n`,
   });
   const layered = [
     file('a/deep/one', '../../b/one'),

@@ -33,8 +33,7 @@ export function directoryCycleFindings(files: readonly SourceFile[]): Finding[] 
 function importsOf(path: string, text: string, paths: ReadonlySet<string>): string[] {
   return [...text.matchAll(IMPORT)].flatMap(([, name]) => {
     const target = posix.join(posix.dirname(path), name!);
-    const found = [target, target.replace(/\.js$/, '.ts')].find((candidate) => paths.has(candidate));
-    return found === undefined ? [] : [found];
+    return paths.has(target) ? [target] : [];
   });
 }
 

@@ -122,11 +122,11 @@ describe('import rules', () => {
   });
 
   it('reports imports that leave a package or a pure folder', () => {
-    expect(escaping('packages/log-store/src/a.ts', "import { x } from '../../consensus/src/index.js';")).toBe(1);
-    expect(escaping('packages/consensus/src/node/a.ts', "import { x } from '../core/core.js';")).toBe(0);
-    expect(escaping(core, "import { x } from '../node/driver.js';")).toBe(1);
+    expect(escaping('packages/log-store/src/a.ts', "import { x } from '../../consensus/src/index.ts';")).toBe(1);
+    expect(escaping('packages/consensus/src/node/a.ts', "import { x } from '../core/core.ts';")).toBe(0);
+    expect(escaping(core, "import { x } from '../node/driver.ts';")).toBe(1);
     expect(escaping(core, "import { x } from 'node:fs';")).toBe(1);
-    expect(escaping(core, "import { x } from './zxid.js';")).toBe(0);
+    expect(escaping(core, "import { x } from './zxid.ts';")).toBe(0);
   });
 
   it('reports a declared dependency that the layers do not allow', () => {
