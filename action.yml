@@ -17,10 +17,8 @@ outputs:
   directory:
     description: The cluster's directory, for `zkl --data-dir`. It has the logs, as server-*.log.
 
-# A JavaScript action runs on the runner's private Node.js. A composite action would need
-# actions/setup-node, which replaces the Node.js of all later steps. The action also needs npm,
-# which a job in an Alpine container has to install first. The runner offers nothing newer than
-# node24, so the servers and `zkl` must keep working on that version.
+# The runner offers nothing newer than node24, and a composite action has no post step. Only the
+# scripts in tools/action run on that version: they build and run zkl with the job's Node.js.
 runs:
   using: node24
   main: tools/action/start.mjs

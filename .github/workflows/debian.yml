@@ -30,17 +30,17 @@ jobs:
       FAIL_ON_SKIP: '1'
     steps:
       # The upgrade tests build the last release from the git history.
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Own the files, as git and user namespaces require
         run: chown -R root:root . "$HOME"
       # With it, .ci/install-programs installs Helm, kubectl, Bun and PowerShell.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -48,7 +48,7 @@ jobs:
       - run: ${{ inputs.command }}
       - name: Keep the result and the time of each test
         if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: reports-${{ inputs.name }}
           path: reports/*.json

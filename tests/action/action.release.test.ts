@@ -25,10 +25,11 @@ beforeAll(async () => {
 }, OPTIONS.timeout);
 afterAll(() => cleanup[Symbol.asyncDispose](), OPTIONS.timeout);
 
-/** Runs the steps of a workflow's job, except GitHub's own actions. */
+/** Runs the steps of a workflow's job, except GitHub's own actions other than setup-node. */
 async function follow(job: Job, workflow: string, name: string): Promise<void> {
   for (const step of (parse(workflow) as Workflow).jobs[name]!.steps) {
     if (step.run !== undefined) await job.run(step.run);
+    else if (step.uses!.startsWith('actions/setup-node@')) await job.setUpNode();
     else if (!step.uses!.startsWith('actions/')) {
       const { code, log } = await job.use(step.with);
       expect(code, log).toBe(0);
@@ -37,7 +38,7 @@ async function follow(job: Job, workflow: string, name: string): Promise<void> {
 }
 
 describe('a job', OPTIONS, () => {
-  test("runs the manual's workflow without root or Node.js, and its repository stays empty", async () => {
+  test("runs the manual's workflow without root, and its repository stays empty", async () => {
     await using job = new Job(root, { NODE_ENV: 'production', ZKL_ENDPOINTS: 'not://valid' });
     const blocks = blocksOf(await readPage('docs/testing-your-app.md'));
     const workflow = blocks.find(({ text }) => text.startsWith('# .github/workflows/integration.yml'))!.text;
@@ -48,23 +49,23 @@ describe('a job', OPTIONS, () => {
     expect(await job.run('id -u')).not.toBe('0');
     expect(await job.run('echo "$ZKL_ENDPOINTS"')).toMatch(/^(?:127\.0\.0\.1:\d+,?){3}$/);
     expect(await job.run('zkl get /config/greeting')).toContain('hello');
-    expect(await job.run('command -v node npm || echo none')).toBe('none');
     expect(readdirSync(join(root, 'workspace'))).toEqual(['.git']);
   });
 
-  test("runs this repository's workflow, and keeps its own old Node.js", async () => {
-    await using job = new Job(root, { PATH: `${root}/old:${root}/bin` });
-    mkdirSync(join(root, 'old'));
-    writeFileSync(join(root, 'old/node'), '#!/bin/sh\necho v12.0.0\n', { mode: 0o755 });
+  test("runs this repository's workflow, and may then change to an old Node.js", async () => {
+    await using job = new Job(root);
 
     await follow(job, await readPage('.github/workflows/ci.yml'), 'action');
+    await job.setUpNode('externals');
 
-    expect(await job.run('node --version')).toBe('v12.0.0');
-    expect(await job.run('zkl lock /lock -- node --version')).toContain('v12.0.0');
+    expect(await job.run('zkl lock /lock -- node --version')).toContain('v24.');
+    await job.run('zkl cluster kill leader && zkl cluster restart');
+    expect(await job.finish()).toMatchObject([{ code: 0, log: expect.not.stringContaining('::warning::') }]);
   });
 
   test('gets two separate clusters from one build, and may destroy one', async () => {
     await using job = new Job(root);
+    await job.setUpNode();
     const first = await job.use({ size: 1, zookeeper: 'TRUE' });
     await job.run('zkl put /only-first yes');
     const second = await job.use({ size: 1 });
@@ -83,6 +84,7 @@ describe('a job', OPTIONS, () => {
 
   test('ends by printing the logs as text, and stopping the servers', async () => {
     await using job = new Job(root);
+    await job.setUpNode();
     const { outputs } = await job.use({ size: 1 });
     appendFileSync(join(outputs.directory!, 'server-1.log'), '::error::from a client\n');
 
@@ -96,6 +98,7 @@ describe('a job', OPTIONS, () => {
 describe('the step fails with one annotation', OPTIONS, () => {
   test.for(['size', 'port-base', 'zookeeper'])('for an invalid %s, which stays text', async (name) => {
     await using job = new Job(root);
+    await job.setUpNode();
 
     const { code, log } = await job.use({ [name]: '1 --tls $(id >"$GITHUB_WORKSPACE/ran") %0A\n::warning::x' });
 
@@ -106,8 +109,20 @@ describe('the step fails with one annotation', OPTIONS, () => {
     expect(await job.finish()).toMatchObject([{ code: 0, log: '' }]);
   });
 
+  test.for(['no', 'an old'])('that has the step to add, in a job with %s Node.js', async (kind) => {
+    await using job = new Job(root);
+    if (kind === 'an old') await job.setUpNode('externals');
+
+    const { code, log } = await job.use();
+
+    expect(code).toBe(1);
+    expect(log).toMatch(/^::error::.*%0A- uses: actions\/setup-node@v\d+%0A {2}with:%0A {4}node-version: 26\n$/);
+    expect(await job.finish()).toMatchObject([{ code: 0, log: '' }]);
+  });
+
   test('for a port that is in use', async () => {
     await using job = new Job(root);
+    await job.setUpNode();
     const server = createServer().listen(0, '127.0.0.1');
     onTestFinished(() => void server.close());
     await once(server, 'listening');

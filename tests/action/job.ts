@@ -27,7 +27,7 @@ export interface StepResult {
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const ACTION = parse(readFileSync(join(ROOT, 'action.yml'), 'utf8')) as Action;
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
-/** All that a job finds on its PATH. Node.js and npm are not among them. */
+/** All that a job finds on its PATH at first. Node.js and npm are not among them. */
 const PROGRAMS = ['bash', 'sh', 'cat', 'curl', 'git', 'grep', 'id'];
 const COMMAND_FILES = ['GITHUB_ENV', 'GITHUB_OUTPUT', 'GITHUB_PATH', 'GITHUB_STATE'];
 
@@ -37,7 +37,8 @@ const locate = (name: string): string => realpathSync(runProgramSync('sh', ['-c'
 export function installRunner(root: string): void {
   for (const file of findFiles(/^(?!\.git$)/)) cpSync(join(ROOT, file), join(root, 'action', file));
   cpSync(nodeBinary(ACTION.runs.using.replace('node', '')), join(root, 'externals/bin/node'));
-  cpSync(join(locate('npm'), '../..'), join(root, 'externals/lib/node_modules/npm'), { recursive: true });
+  cpSync(process.execPath, join(root, 'setup-node/bin/node'));
+  cpSync(join(locate('npm'), '../..'), join(root, 'setup-node/lib/node_modules/npm'), { recursive: true });
   for (const name of ['bin', 'home', 'temp', 'workspace']) mkdirSync(join(root, name));
   for (const name of PROGRAMS) symlinkSync(locate(name), join(root, 'bin', name));
   const registry = runProgramSync('npm', ['config', 'get', 'registry'], { cwd: root });
@@ -74,6 +75,11 @@ export class Job implements AsyncDisposable {
       RUNNER_TEMP: join(root, 'temp'),
       ...variables,
     };
+  }
+
+  /** A step that uses `actions/setup-node`, with this Node.js or with the older one of the runner. */
+  async setUpNode(from: 'setup-node' | 'externals' = 'setup-node'): Promise<void> {
+    await this.run('echo "$directory" >>"$GITHUB_PATH"', { directory: join(this.#root, from, 'bin') });
   }
 
   /** A step that uses the action. */

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { install } from './install.mjs';
-import { runNode } from './run-node.mjs';
+import { findNode, runNode } from './run-node.mjs';
 import { addPath, annotate, booleanInput, runnerVariable, setValue, textInput } from './runner.mjs';
 
 /** @returns {string[]} The inputs as options of `zkl cluster start`, which checks the numbers. */
@@ -29,26 +29,28 @@ function writeCommand(directory, words) {
 function start() {
   const options = startOptions();
   const temporary = runnerVariable('RUNNER_TEMP');
-  const program = install(temporary);
+  const node = findNode();
+  const program = install(node, temporary);
 
   // Outside the workspace, which a later checkout cleans.
   const parent = mkdtempSync(join(temporary, 'zkl-'));
   const directory = join(parent, 'cluster');
   // Set before the start, so that the logs of a failed start can be found.
+  setValue('GITHUB_STATE', 'node', node);
   setValue('GITHUB_STATE', 'program', program);
   setValue('GITHUB_STATE', 'directory', directory);
   setValue('GITHUB_OUTPUT', 'directory', directory);
 
   const zkl = [program, '--data-dir', directory];
-  runNode([...zkl, 'cluster', 'start', ...options], parent);
-  const servers = runNode([...zkl, 'cluster', 'status', '--json']).trim();
+  runNode(node, [...zkl, 'cluster', 'start', ...options], parent);
+  const servers = runNode(node, [...zkl, 'cluster', 'status', '--json']).trim();
   const addresses = servers.split('\n').map((line) => JSON.parse(line).address);
   const endpoints = addresses.join(',');
   setValue('GITHUB_ENV', 'ZKL_ENDPOINTS', endpoints);
   setValue('GITHUB_OUTPUT', 'endpoints', endpoints);
 
-  // The PATH gets only this script, so the job keeps its own Node.js, or needs none.
-  writeCommand(join(parent, 'bin'), [process.execPath, ...zkl]);
+  // The script names its Node.js, so that a later step can install another version.
+  writeCommand(join(parent, 'bin'), [node, ...zkl]);
   addPath(join(parent, 'bin'));
   console.log(`The cluster is serving at ${endpoints}`);
 }

@@ -7,16 +7,16 @@ import { annotate, printGroup } from './runner.mjs';
 const LOG_LINES_MAX = 200;
 
 function stop() {
-  const { STATE_program: program, STATE_directory: directory } = process.env;
+  const { STATE_node: node, STATE_program: program, STATE_directory: directory } = process.env;
   // The main step may have failed early, or a later step may have destroyed the cluster.
-  if (!program || !directory || !existsSync(join(directory, 'cluster.json'))) return;
+  if (!node || !program || !directory || !existsSync(join(directory, 'cluster.json'))) return;
   try {
     for (const name of readdirSync(directory).filter((file) => /^server-\d+\.log$/.test(file))) {
       const lines = readFileSync(join(directory, name), 'utf8').trimEnd().split('\n');
       printGroup(name, lines.slice(-LOG_LINES_MAX).join('\n'));
     }
   } finally {
-    runNode([program, '--data-dir', directory, 'cluster', 'stop', '--force']);
+    runNode(node, [program, '--data-dir', directory, 'cluster', 'stop', '--force']);
   }
 }
 

@@ -12,7 +12,7 @@ function imitate(node: string, userAgent: string | undefined): void {
 
 it.each([
   ['20.19.0', undefined],
-  ['22.22.0', 'Node.js/22'],
+  ['25.9.0', 'Node.js/25'],
 ])('createClient refuses Node.js %s, and says what to install', (node, userAgent) => {
   imitate(node, userAgent);
   expect(() => createClient('127.0.0.1:7001')).toThrow(

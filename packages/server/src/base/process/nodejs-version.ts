@@ -1,6 +1,5 @@
 /** The launcher loads this file first, so it must have no imports and no recent syntax. */
 
-/** The GitHub Action lowers this in its own build: see `tools/action/install.mjs`. */
 const NODE_MAJOR_MIN = 26;
 
 /**
