@@ -16,8 +16,8 @@ const FREEZE = `
 /** Adds its argument to both accounts. */
 const HOLDER = `${FREEZE}
   import { createClient, withLock } from '@zkl/client-sdk';
-  import { db } from './db.js';
-  import { storeToken, withGuard } from './guard.js';
+  import { db } from './db.ts';
+  import { storeToken, withGuard } from './guard.ts';
   const [amount, freezeAt] = process.argv.slice(2);
   const client = createClient({ sessionTimeoutMs: freezeAt ? 4_000 : 60_000 });
   await withLock(client, '/locks/accounts', async ({ token }) => {
@@ -38,8 +38,8 @@ const HOLDER = `${FREEZE}
 
 /** Like a tool without a lock, it reads what is applied, and applies the rest in a transaction. */
 const MIGRATOR = `${FREEZE}
-  import { db } from './db.js';
-  import { migrateAlone } from './migrate-alone.js';
+  import { db } from './db.ts';
+  import { migrateAlone } from './migrate-alone.ts';
   const [stopAt] = process.argv.slice(2);
   await migrateAlone(async (connection) => {
     if ((await connection.query('SELECT FROM applied')).rowCount > 0) return console.log('nothing to do');
@@ -59,8 +59,8 @@ const MIGRATOR = `${FREEZE}
 
 /** Like TypeORM, it migrates on a connection of its own, and leaves that of the lock idle. */
 const OWN_CONNECTION = `
-  import { db } from './db.js';
-  import { migrateAlone } from './migrate-alone.js';
+  import { db } from './db.ts';
+  import { migrateAlone } from './migrate-alone.ts';
   await migrateAlone(async () => {
     if ((await db.query('SELECT FROM applied')).rowCount > 0) return console.log('nothing to do');
     console.log('migrating');

@@ -40,7 +40,7 @@ const express: Framework = {
   job: 'report',
   files: (version) => compiledProject('module', guideFiles(['server.ts', 'ecosystem.config.cjs'], version)),
   build: [TYPE_CHECK],
-  development: ['--watch', 'dist/server.js'],
+  development: ['--watch', 'server.ts'],
   onSave: 'restart',
   production: {
     // This is PM2's daemon in the foreground, where it cannot outlive the test.

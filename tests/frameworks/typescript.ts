@@ -8,6 +8,7 @@ export const TYPE_CHECK = ['../node_modules/typescript/bin/tsc'];
 const CHECKS = {
   strict: true,
   noEmit: true,
+  rewriteRelativeImportExtensions: true,
   isolatedModules: true,
   skipLibCheck: true,
   target: 'es2025',
@@ -29,7 +30,7 @@ export function bundledProject(sources: Files): Files {
 /** A project that Node.js runs, with the files that `tsc --watch` would write to `dist`. */
 export function compiledProject(type: 'module' | 'commonjs', sources: Files): Files {
   const module = type === 'module' ? ts.ModuleKind.ES2022 : ts.ModuleKind.CommonJS;
-  const options = { ...DECORATORS, module, target: ts.ScriptTarget.ES2025 };
+  const options = { ...DECORATORS, module, target: ts.ScriptTarget.ES2025, rewriteRelativeImportExtensions: true };
   const outputs = Object.entries(sources)
     .filter(([name]) => name.endsWith('.ts'))
     .map(([name, text]) => [`dist/${name.replace(/\.ts$/, '.js')}`, ts.transpile(text, options)] as const);

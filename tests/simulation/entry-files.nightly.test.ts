@@ -49,6 +49,12 @@ test('the output of loggers goes to the trace', async () => {
   for (const text of ['"sync"', '"async"', 'plain']) expect(trace).toMatch(new RegExp(`a prints: .*${text}`));
 });
 
+test.each(['./client.ts', './client.js'])('the key %s replaces a module, however it is imported', async (key) => {
+  const source = "import { state as same } from './client.ts'; console.log(state, same);";
+  const trace = await traceOf(source, 'kill', () => ({ modules: { ...modules, [key]: { state: 'fake' } } }));
+  expect(trace).toContain('a prints: fake fake');
+});
+
 test('a module and a global can be replaced', async () => {
   const trace = await traceOf("import db from './db.cjs'; await db.add(await fetch('data:,'));", 'kill', (p) => ({
     modules: { ...modules, './db.cjs': { default: p.remote({ add: () => 1 }) } },

@@ -5,10 +5,6 @@ interface Exchange {
   readonly respond: (response: Response) => void;
 }
 
-// The first inject() loads modules. tsx compiles them in a worker thread, which
-// a simulated process must not use.
-await fastify().inject('/');
-
 /** HTTP without sockets, which simulate() does not allow. */
 export class FakeNetwork {
   readonly #queues = new Map<string, Exchange[]>();

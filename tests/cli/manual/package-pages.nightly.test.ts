@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startLocalCluster } from '../../support/local-cluster.ts';
-import { runSnippet } from '../run-zkl.ts';
+import { run } from '../run-zkl.ts';
 
 /** Runs the programs in each package's README, which are the first that npm users try. */
 const root = new URL('../../../', import.meta.url);
@@ -42,7 +42,7 @@ test.each([
       .replaceAll('127.0.0.1:7001', cluster.endpoints[0]!)
       .replace(/'\.\/(data|log)'/, (_, folder: string) => JSON.stringify(join(parent, folder)));
     await writeFile(file, local);
-    const done = await runSnippet(file);
+    const done = await run(file, []);
     expect([done.code, done.stderr]).toEqual([0, '']);
     stdout += done.stdout;
   }
@@ -59,7 +59,7 @@ test('the state machine in the README of @zkl/consensus restores its snapshot fr
   const machine = /let list.*?^ {2}};/ms.exec(program)?.[0];
   const file = join(parent, 'snapshot.mjs');
   await writeFile(file, [imports, "import { joinOperations } from '@zkl/consensus';", machine, check].join('\n'));
-  expect(await runSnippet(file)).toMatchObject({ stdout: "[ 'é' ]\n", stderr: '' });
+  expect(await run(file, [])).toMatchObject({ stdout: "[ 'é' ]\n", stderr: '' });
 });
 
 test('the README of @zkl/consensus prints the test of the ledger example', async () => {

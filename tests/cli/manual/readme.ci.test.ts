@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -6,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startLocalCluster } from '../../support/local-cluster.ts';
-import { runSnippet, zkl } from '../run-zkl.ts';
+import { run, zkl } from '../run-zkl.ts';
 import { typeIntoShell } from '../type-into-shell.ts';
 
 /** Runs the commands and programs of the README and the tour exactly as they are written. */
@@ -112,9 +111,7 @@ test.each([
     .replace("'@zkl/client-sdk/server'", "'@zkl/server'")
     .replace(/dataDir: '[^']*'/, `dataDir: '${join(directory, 'data')}'`);
   await writeFile(file, local);
-  // A snippet is compiled before it runs, which would hide syntax that this Node.js lacks.
-  if (language === 'js') execFileSync(process.execPath, ['--check', file]);
-  const done = await runSnippet(file);
+  const done = await run(file, []);
   expect([done.code, done.stderr]).toEqual([0, '']);
   expect(done.stdout).toMatch(printed);
 });

@@ -130,7 +130,7 @@ export interface SimulatedProcess {
 
 /** What the modules of an entry file get in place of the real thing. */
 export interface RunOptions {
-  /** Exports by package name, or by a path relative to the entry file, such as `./db.js`. */
+  /** Exports by package name, or by a path relative to the entry file, such as `./db.ts`. */
   readonly modules?: Readonly<Record<string, object>> | undefined;
   /** Global variables, such as `fetch`. By default, `console` prints to the trace. */
   readonly globals?: Readonly<Record<string, unknown>> | undefined;
