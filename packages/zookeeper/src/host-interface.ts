@@ -133,7 +133,7 @@ export interface Link {
    * not throw. Returns a function that removes the barrier.
    */
   beforeWrite(clientId: string, requestId: number, callback: () => void): () => void;
-  /** Checks the grant, and reads the current state. */
+  /** Checks the grant, and reads the current state. A znode's data is valid until that changes. */
   read(query: LinkQuery): SingleReply;
   /** Checks the grant, and counts a znode's descendants. */
   count(path: string): ReadSteps<SingleReply>;

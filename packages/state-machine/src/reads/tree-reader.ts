@@ -26,10 +26,10 @@ export class TreeReader {
     this.#scanner = new PathScanner(seed);
   }
 
-  get(path: string): NodeAnswer | ReadError {
+  get(path: string, asView: boolean): NodeAnswer | ReadError {
     const node = this.find(path);
     if (node < 0) return notFound(node, path);
-    return { kind: 'node', data: this.#store.data(node), stat: this.#store.stat(node) };
+    return { kind: 'node', data: this.#store.data(node, asView), stat: this.#store.stat(node) };
   }
 
   exists(path: string): ExistsAnswer | ReadError {

@@ -422,11 +422,13 @@ export class ColumnStore {
     return slots;
   }
 
-  /** Returns a copy of the znode's data. */
-  data(node: number): Uint8Array | null {
+  /** Returns a copy of the znode's data, or a view that is valid until the next change. */
+  data(node: number, asView = false): Uint8Array | null {
     const length = this.table.rows.get(node, f.DATA_LENGTH);
     if (length < 0) return null;
-    return this.#copies.copy(this.table.recordBytes(node), this.table.valueOffset(node), length);
+    const bytes = this.table.recordBytes(node);
+    const start = this.table.valueOffset(node);
+    return asView ? bytes.subarray(start, start + length) : this.#copies.copy(bytes, start, length);
   }
 
   /** Whether the znode's data equals these bytes. Null data equals no sequence of bytes. */

@@ -133,7 +133,7 @@ export class MemoryLink implements Link {
     const answer =
       query === QUERY_CHILDREN
         ? state.children(path, { startAfter, limit: pageSize })
-        : state[query === QUERY_EXISTS ? 'exists' : 'get'](path);
+        : state[query === QUERY_EXISTS ? 'exists' : 'get'](path, true);
     return answer.kind === 'error' ? this.#refused(answer.code) : { ...answer, zxid: state.appliedZxid };
   }
 

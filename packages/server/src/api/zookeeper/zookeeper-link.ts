@@ -136,7 +136,7 @@ export class ZooKeeperLink implements Link {
   read({ query, path, startAfter, pageSize = CHILDREN_PAGE }: LinkQuery): SingleReply {
     const { state } = this.#dependencies;
     const single = { query, path, startAfter, pageSize, flags: 0 };
-    return answerOne(state, single, state.appliedZxid, 0, this.#permit);
+    return answerOne(state, single, state.appliedZxid, 0, this.#permit, true);
   }
 
   count(path: string): ReadSteps<SingleReply> {

@@ -150,13 +150,18 @@ function errorReply({ code, path }: ReadError, zxid: Zxid, leaderId: number): Re
   return refusedReply(code, zxid, leaderId, code === 'BAD_ARGUMENTS' ? shownPath(path) : path);
 }
 
-/** Checks the client's grant for a single read, and executes the read. */
+/**
+ * Checks the client's grant for a single read, and executes the read.
+ *
+ * @param asView - The caller is done with a znode's data before the state changes.
+ */
 export function answerOne(
   state: ZnodeStateMachine,
   reader: SingleQuery,
   zxid: Zxid,
   leaderId: number,
   permit: Permit | undefined,
+  asView = false,
 ): SingleReply {
   const { path } = reader;
   const failure = permit?.check(QUERY_NEEDS.get(reader.query), path);
@@ -164,7 +169,7 @@ export function answerOne(
   const refuse = (error: ReadError): RefusedReply => errorReply(error, zxid, leaderId);
   switch (reader.query) {
     case QUERY_GET: {
-      const answer = state.get(path);
+      const answer = state.get(path, asView);
       return answer.kind === 'error' ? refuse(answer) : { ...answer, zxid };
     }
     case QUERY_EXISTS: {
