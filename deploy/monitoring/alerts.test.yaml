@@ -303,7 +303,8 @@ tests:
                   Renew the certificate, and replace its files: the server reloads them within 10 s.
                   If zkl issued it, run `zkl cert cluster --renew` in the directory where you
                   created it, or for the certificate of a single server see `zkl help cert server`.
-                  If a CA expires, replace that CA. `zkl status` shows the details.
+                  If a CA expires, replace that CA. If peers will refuse it, `zkl-server config
+                  check` says why. `zkl status` shows the details.
       - { eval_time: 4m, alertname: ZklNotServing }
       - eval_time: 5m
         alertname: ZklNotServing

@@ -148,7 +148,8 @@ groups:
             Renew the certificate, and replace its files: the server reloads them within 10 s. If
             zkl issued it, run `zkl cert cluster --renew` in the directory where you created it, or
             for the certificate of a single server see `zkl help cert server`. If a CA expires,
-            replace that CA. `zkl status` shows the details.
+            replace that CA. If peers will refuse it, `zkl-server config check` says why. `zkl
+            status` shows the details.
           runbook_url: 'docs/operating/problems.md#zklcertificateends'
       # The metric resets when a server restarts, so use its maximum over time. A new cluster has 26
       # hours to make its first backup.
