@@ -15,6 +15,8 @@ const library = libraryEntries(packages);
 rmSync('dist', { recursive: true, force: true });
 mkdirSync('dist/cjs', { recursive: true });
 writeFileSync('dist/cjs/package.json', '{ "type": "commonjs" }\n');
+// See index.js.
+writeFileSync('dist/zkl-was-not-built-reinstall-it-without-ignore-scripts.js', '');
 // esbuild runs in its own process, concurrently with the generation of the types.
 const code = makeCode(library, COMMANDS);
 if (!process.argv.includes('--no-types')) await makeTypes(library, sourcesOf(packages));
@@ -26,3 +28,6 @@ const ofCli = Object.keys(readManifest('packages/cli').dependencies ?? {}).filte
 const needed = new Set([...(await code), ...ofCli]);
 const missing = [...needed].filter((name) => !(name in dependencies) && !peers.includes(name));
 if (missing.length > 0) throw new Error(`add to the dependencies of the root's package.json: ${missing.join(', ')}`);
+
+// Last, so that a failed build leaves package.json as it is.
+await import('./pack-manifest.mjs');

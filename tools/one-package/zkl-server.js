@@ -4,6 +4,7 @@
  * works without a build.
  */
 import { existsSync } from 'node:fs';
+import { runBuilt } from './run-built.js';
 
 const repository = new URL('../../packages/dev-tools/src/fresh-program.mjs', import.meta.url);
 
@@ -11,5 +12,5 @@ if (existsSync(repository)) {
   const { freshProgram, importProgram } = await import(repository.href);
   await importProgram(await freshProgram('packages/server/src/bin/zkl-server.ts'));
 } else {
-  await import('../../dist/esm/bin/zkl-server.js');
+  await runBuilt('zkl-server');
 }

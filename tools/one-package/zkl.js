@@ -5,6 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { runBuilt } from './run-built.js';
 
 const repository = new URL('../../packages/dev-tools/src/fresh-program.mjs', import.meta.url);
 
@@ -14,5 +15,5 @@ if (existsSync(repository)) {
 } else {
   // What `zkl cluster start` starts.
   process.env.ZKL_SERVER_PROGRAM ??= fileURLToPath(new URL('zkl-server.js', import.meta.url));
-  await import('../../dist/esm/bin/zkl.js');
+  await runBuilt('zkl');
 }
