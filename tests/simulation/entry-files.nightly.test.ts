@@ -50,9 +50,11 @@ test('the output of loggers goes to the trace', async () => {
 });
 
 test.each(['./client.ts', './client.js'])('the key %s replaces a module, however it is imported', async (key) => {
-  const source = "import { state as same } from './client.ts'; console.log(state, same);";
-  const trace = await traceOf(source, 'kill', () => ({ modules: { ...modules, [key]: { state: 'fake' } } }));
-  expect(trace).toContain('a prints: fake fake');
+  const source = "import { state as same } from './client.ts'; await client.exists(state, same);";
+  const trace = await traceOf(source, 'kill', (p) => ({
+    modules: { ...modules, [key]: { client: p.remote({ exists: () => true }), state: 'fake' } },
+  }));
+  expect(trace).toContain("a: exists('fake', 'fake') -> true");
 });
 
 test('a module and a global can be replaced', async () => {
