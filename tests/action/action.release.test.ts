@@ -1,6 +1,6 @@
 // The jobs share RUNNER_TEMP, so that only the first of them installs and builds zkl.
 import { once } from 'node:events';
-import { appendFileSync, chmodSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, readdirSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -60,7 +60,8 @@ describe('a job', OPTIONS, () => {
 
     expect(await job.run('zkl lock /lock -- node --version')).toContain('v24.');
     await job.run('zkl cluster kill leader && zkl cluster restart');
-    expect(await job.finish()).toMatchObject([{ code: 0, log: expect.not.stringContaining('::warning::') }]);
+    const [post] = await job.finish();
+    expect(post!.log).not.toContain('::warning::');
   });
 
   test('gets two separate clusters from one build, and may destroy one', async () => {

@@ -77,7 +77,7 @@ export class Job implements AsyncDisposable {
     };
   }
 
-  /** A step that uses `actions/setup-node`, with this Node.js or with the older one of the runner. */
+  /** A step that uses `actions/setup-node`, with this Node.js or the runner's older one. */
   async setUpNode(from: 'setup-node' | 'externals' = 'setup-node'): Promise<void> {
     await this.run('echo "$directory" >>"$GITHUB_PATH"', { directory: join(this.#root, from, 'bin') });
   }
