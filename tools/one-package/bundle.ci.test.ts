@@ -56,7 +56,7 @@ test('importing the client loads few files, and neither TLS nor HTTP', async () 
 test('a command loads only the packages that every command needs', async () => {
   const { files, code, largeBuiltins } = await loadedBy('bin/zkl.js', '--version');
   const packages = files.flatMap((url) => /node_modules\/([^/]+)/.exec(url)?.[1] ?? []);
-  expect(new Set(packages)).toEqual(new Set(['commander', 'picocolors']));
+  expect(new Set(packages)).toEqual(new Set(['commander']));
   expect(files.length).toBeLessThanOrEqual(55);
   expect(code.length).toBeLessThanOrEqual(2_000_000);
   expect(largeBuiltins).toEqual(['node:crypto']);

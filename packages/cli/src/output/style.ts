@@ -1,4 +1,4 @@
-import pc from 'picocolors';
+import { styleText, type InspectColor } from 'node:util';
 
 /** The output colours, named by meaning. With colours disabled, each returns its text unchanged. */
 export interface Style {
@@ -29,6 +29,9 @@ export function wantsColors({ isTTY, environment }: ColorConditions): boolean {
 }
 
 export function createStyle(colors: boolean): Style {
-  const c = pc.createColors(colors);
-  return { good: c.green, bad: c.red, strong: c.bold, quiet: c.dim, value: c.cyan, warn: c.yellow, plain: String };
+  // `styleText` throws for a value that is no string, which would show only on a terminal.
+  const paint = (format: InspectColor): Style['plain'] =>
+    colors ? (text) => styleText(format, String(text), { validateStream: false }) : String;
+  const [good, bad, warn] = [paint('green'), paint('red'), paint('yellow')];
+  return { good, bad, warn, strong: paint('bold'), quiet: paint('dim'), value: paint('cyan'), plain: String };
 }

@@ -25,6 +25,30 @@ function bundle(entry: string, format: 'esm' | 'iife' = 'esm', target = 'esnext'
   });
 }
 
+const WEB_GLOBALS = {
+  ...{ AbortController, AbortSignal, clearTimeout, crypto, fetch, Headers, performance, Response, setTimeout },
+  ...{ clearInterval, queueMicrotask, setInterval, TextDecoder, TextEncoder, URL, URLSearchParams },
+};
+
+/** Deletes later built-ins. The type check finds them in the client, but not in its libraries. */
+const ONLY_ES2024 = `
+  const remove = (owner, names) => names.split(' ').forEach((name) => delete owner[name]);
+  remove(Iterator.prototype, 'drop every filter find flatMap forEach map reduce some take toArray');
+  remove(Set.prototype, 'difference intersection isDisjointFrom isSubsetOf isSupersetOf symmetricDifference union');
+  for (const { prototype } of [Map, WeakMap]) remove(prototype, 'getOrInsert getOrInsertComputed');
+  remove(Uint8Array, 'fromBase64 fromHex');
+  remove(Uint8Array.prototype, 'setFromBase64 setFromHex toBase64 toHex');
+  remove(JSON, 'isRawJSON rawJSON');
+  remove(Array, 'fromAsync');
+  remove(Error, 'isError');
+  remove(Promise, 'try');
+  remove(RegExp, 'escape');
+  remove(globalThis, 'AsyncDisposableStack DisposableStack Float16Array Iterator SuppressedError Temporal');
+  // The properties of Symbol cannot be deleted.
+  const { dispose, asyncDispose, ...older } = Object.getOwnPropertyDescriptors(Symbol);
+  Symbol = Object.defineProperties(Symbol.bind(), older);
+`;
+
 describe('the entry for browsers', () => {
   it('is bundled without any module of Node.js, and stays within its size limit', async () => {
     const { metafile, outputFiles } = await bundle('./index.ts', 'esm', 'esnext', '{ createClient }');
@@ -62,31 +86,6 @@ describe('the entry for browsers', () => {
     const inputs = await inputsOf('./telemetry.ts');
     expect(inputs).toContain('/engine/telemetry/');
     expect(inputs).not.toContain('@opentelemetry');
-  });
-
-  it('runs where there are the globals of the web only', async () => {
-    const { outputFiles } = await bundle('./index.ts', 'iife', 'es2022');
-    const { AbortController, AbortSignal, clearTimeout, crypto, fetch, Headers, performance, Response, setTimeout } =
-      globalThis;
-    const { TextDecoder, TextEncoder, URL, URLSearchParams } = globalThis;
-    const web = {
-      AbortController,
-      AbortSignal,
-      clearTimeout,
-      crypto,
-      fetch,
-      Headers,
-      performance,
-      Response,
-      setTimeout,
-    };
-    const context = { ...web, TextDecoder, TextEncoder, URL, URLSearchParams };
-    const code: unknown = await runInNewContext(
-      `${outputFiles[0]!.text}
-      zkl.createClient('zkl://127.0.0.1:1/?timeoutMs=50').exists('/a').catch((error) => error.code)`,
-      context,
-    );
-    expect(code).toBe('CONNECTION_LOSS');
   });
 
   it('can be combined with withLock, which uses Node.js only where it is available', async () => {
@@ -132,6 +131,22 @@ describe('the client for browsers, over fetch', () => {
     await client.register.write('1');
     expect((await client.register.guess('1')).matched).toBe(true);
     expect(await client.cluster.status()).toMatchObject({ serverId: 1 });
+  });
+
+  it('runs with only ES2024 and the globals of the web', async () => {
+    const { outputFiles } = await bundle('./index.ts', 'iife', 'es2022');
+    const program = `(async () => {
+      const client = zkl.createClient({ endpoints });
+      await client.create('/old', 'one');
+      const text = (await client.get('/old')).text();
+      const exists = await client.create('/old').catch((error) => error.code);
+      await client.close();
+      const nobody = zkl.createClient('zkl://127.0.0.1:1/?timeoutMs=50');
+      return [text, exists, await nobody.exists('/a').catch((error) => error.code)].join();
+    })()`;
+    const context = { ...WEB_GLOBALS, endpoints: cluster.endpoints };
+    const result: unknown = await runInNewContext(`{${ONLY_ES2024}} ${outputFiles[0]!.text} ${program}`, context);
+    expect(result).toBe('one,NODE_EXISTS,CONNECTION_LOSS');
   });
 
   it('ends in a typed error when nobody listens, or the reply never ends', async () => {
