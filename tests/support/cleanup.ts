@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Drain } from '@zkl/client-sdk/internal';
@@ -17,7 +17,10 @@ export function abandonHandles(resource: object): void {
   if (internals?.session === undefined) internals?.drain?.abandonHandles?.();
 }
 
-/** Releases what a test has created (servers, directories, clients), in reverse order. */
+/**
+ * Releases what a test has created (servers, directories, clients), in reverse order. Unlike an
+ * `AsyncDisposableStack`, it takes new steps after a disposal, so `afterEach` can share one.
+ */
 export class Cleanup implements AsyncDisposable {
   readonly #steps: (() => unknown)[] = [];
 
@@ -47,7 +50,5 @@ export class Cleanup implements AsyncDisposable {
 }
 
 export async function temporaryDirectory(cleanup: Cleanup): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'zkl-test-'));
-  cleanup.add(() => rm(directory, { recursive: true, force: true }));
-  return directory;
+  return cleanup.use(await mkdtempDisposable(join(tmpdir(), 'zkl-test-'))).path;
 }

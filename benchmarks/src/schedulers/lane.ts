@@ -36,7 +36,7 @@ export class Lane implements AsyncDisposable {
   readonly #system: System;
   readonly #program: string;
   readonly #isTuned: boolean;
-  readonly #cleanup = new Cleanup();
+  #cleanup = new Cleanup();
   #running: Processes | undefined;
 
   constructor(system: System, program: string, isTuned: boolean) {
@@ -71,6 +71,8 @@ export class Lane implements AsyncDisposable {
   }
 
   async #start(): Promise<Processes> {
+    // The stack of a failed trial is disposed, and takes no further steps.
+    this.#cleanup = new Cleanup();
     const folder = await mkdtemp(join(tmpdir(), 'zkl-schedulers-'));
     this.#cleanup.defer(() => rm(folder, { recursive: true, force: true }));
     const store = await this.#system.startStore({ folder, cleanup: this.#cleanup });

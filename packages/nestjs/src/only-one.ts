@@ -53,9 +53,7 @@ export function OnlyOne(name: string, options: OnlyOneOptions): MethodDecorator 
       // A call from a running job or lock holder is a part of that work, which may finish.
       if (this[background]?.stopping.aborted === true && drainOf(client).enclosing().length === 0)
         return Promise.resolve(undefined);
-      const job = jobs.get(client) ?? jobOf(client);
-      jobs.set(client, job);
-      return job.apply(this, args);
+      return jobs.getOrInsertComputed(client, jobOf).apply(this, args);
     };
   });
   return (prototype, key, descriptor) => {

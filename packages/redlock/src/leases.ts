@@ -74,9 +74,7 @@ export class Leases {
 
   /** Applications may create a `Redlock` for each request, so its waiters are kept by client. */
   static of(client: LeaseClient): Leases {
-    const leases = Leases.#byClient.get(client) ?? new Leases(client);
-    Leases.#byClient.set(client, leases);
-    return leases;
+    return Leases.#byClient.getOrInsertComputed(client, () => new Leases(client));
   }
 
   private constructor(client: LeaseClient) {

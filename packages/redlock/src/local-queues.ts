@@ -18,8 +18,7 @@ export class LocalQueues {
 
   join(path: string): LocalEntry {
     const waiter: { wake?: () => void } = {};
-    const queue = this.#queues.get(path) ?? new Set<typeof waiter>();
-    this.#queues.set(path, queue.add(waiter));
+    const queue = this.#queues.getOrInsertComputed(path, () => new Set()).add(waiter);
     const first = (): typeof waiter | undefined => queue.values().next().value;
     return {
       path,

@@ -182,8 +182,7 @@ export class MemoryNetwork {
   }
 
   #keep(party: Party, socket: MemorySocket): void {
-    let sockets = this.#sockets.get(party);
-    if (sockets === undefined) this.#sockets.set(party, (sockets = new Set()));
+    const sockets = this.#sockets.getOrInsertComputed(party, () => new Set());
     sockets.add(socket);
     socket.once('close', () => sockets.delete(socket));
   }

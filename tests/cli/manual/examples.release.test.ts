@@ -34,14 +34,13 @@ const page = (name: string): Promise<string> => readFile(new URL(`${name}/README
 function shown(text: string): RegExp {
   const block = /^```text\n(.*?)^```/ms.exec(text)?.[1] ?? '';
   expect(block).not.toBe('');
-  const literal = (part: string): string => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
   const lines = block.split('\n').filter((line) => line !== '');
   const patterns = lines.map((line) =>
     line === '...'
       ? '(?:.*\n)*?'
       : `${line
           .split(/<[^>]*>/)
-          .map(literal)
+          .map((part) => RegExp.escape(part))
           .join('.*')}\n`,
   );
   return new RegExp(`^${patterns.join('')}$`);

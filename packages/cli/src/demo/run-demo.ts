@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
@@ -15,29 +15,25 @@ import { createStyle, type Style, wantsColors } from '../output/style.ts';
  */
 async function tell(size: number, narrator: Narrator, style: Style, signal: AbortSignal): Promise<void> {
   const count = story.inWords(size);
-  const directory = await mkdtemp(join(tmpdir(), 'zkl-demo-'));
-  try {
-    narrator.step(
-      `${count.capital} servers`,
-      `${count.capital} processes on this machine, each with its own log on disk and one port.`,
-    );
-    await using cluster = await startProcessCluster({ size, folder: directory, signal });
-    await using client = createClient({ endpoints: cluster.endpoints });
-    narrator.check(`all ${count.word} servers are serving`, true);
-    const scene = { cluster, count, client, narrator, style, signal };
-    await story.showElection(scene);
-    const writtenAt = await story.writeGuessRead(scene);
-    await story.useTree(scene);
-    const killed = await story.killUnderLoad(scene);
-    await story.checkValue(scene, writtenAt);
-    await story.bringBack(scene, killed);
-    await story.compareStates(scene);
-    narrator.step('Shutdown', 'The servers are stopped gracefully.');
-    const stopped = await cluster.stop();
-    narrator.check(`all ${count.word} have exited`, stopped.length === size, stopped.length);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'zkl-demo-'));
+  narrator.step(
+    `${count.capital} servers`,
+    `${count.capital} processes on this machine, each with its own log on disk and one port.`,
+  );
+  await using cluster = await startProcessCluster({ size, folder: directory.path, signal });
+  await using client = createClient({ endpoints: cluster.endpoints });
+  narrator.check(`all ${count.word} servers are serving`, true);
+  const scene = { cluster, count, client, narrator, style, signal };
+  await story.showElection(scene);
+  const writtenAt = await story.writeGuessRead(scene);
+  await story.useTree(scene);
+  const killed = await story.killUnderLoad(scene);
+  await story.checkValue(scene, writtenAt);
+  await story.bringBack(scene, killed);
+  await story.compareStates(scene);
+  narrator.step('Shutdown', 'The servers are stopped gracefully.');
+  const stopped = await cluster.stop();
+  narrator.check(`all ${count.word} have exited`, stopped.length === size, stopped.length);
 }
 
 /** Runs the demo on 3 to 9 servers, and returns the exit code. */

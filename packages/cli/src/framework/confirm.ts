@@ -20,13 +20,9 @@ export async function confirm(context: Context, question: string): Promise<void>
 
 /** The terminal edits the line, so that Ctrl-C stays a signal. Undefined after Ctrl-D. */
 async function ask(prompt: string, signal: AbortSignal): Promise<string | undefined> {
-  const lines = createInterface({ input: process.stdin, terminal: false, signal });
+  using lines = createInterface({ input: process.stdin, terminal: false, signal });
   process.stderr.write(prompt);
-  try {
-    for await (const line of lines) return line;
-  } finally {
-    lines.close();
-  }
+  for await (const line of lines) return line;
   process.stderr.write('\n');
   signal.throwIfAborted();
   return undefined;

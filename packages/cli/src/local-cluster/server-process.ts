@@ -43,29 +43,25 @@ export interface SpawnOptions {
  */
 export async function spawnServer(options: SpawnOptions): Promise<SpawnedServer> {
   await setLargeLogAside(options.logFile);
-  const log = await open(options.logFile, 'a', 0o600);
-  try {
-    const program = options.program === undefined ? findServerProgram() : [options.program];
-    const { child, identity: identified } = spawnIdentified(process.execPath, [...program, ...options.args], log.fd, {
-      detached: true,
-      windowsHide: true,
-      // The user's flags come last, so that they take precedence.
-      env: {
-        ...options.environment,
-        NODE_OPTIONS: `${SERVER_NODE_FLAGS.join(' ')} ${options.environment.NODE_OPTIONS ?? ''}`,
-      },
-    });
-    const ended = new Promise<ProcessEnd>((resolve) => {
-      child.once('exit', (code, signal) => resolve({ code, signal }));
-    });
-    const identity = await identified;
-    child.unref();
-    if (!identity)
-      throw new ClusterError('SERVER_EXITED', 'the server exited immediately', `Its output is in ${options.logFile}.`);
-    return { identity, ended };
-  } finally {
-    await log.close();
-  }
+  await using log = await open(options.logFile, 'a', 0o600);
+  const program = options.program === undefined ? findServerProgram() : [options.program];
+  const { child, identity: identified } = spawnIdentified(process.execPath, [...program, ...options.args], log.fd, {
+    detached: true,
+    windowsHide: true,
+    // The user's flags come last, so that they take precedence.
+    env: {
+      ...options.environment,
+      NODE_OPTIONS: `${SERVER_NODE_FLAGS.join(' ')} ${options.environment.NODE_OPTIONS ?? ''}`,
+    },
+  });
+  const ended = new Promise<ProcessEnd>((resolve) => {
+    child.once('exit', (code, signal) => resolve({ code, signal }));
+  });
+  const identity = await identified;
+  child.unref();
+  if (!identity)
+    throw new ClusterError('SERVER_EXITED', 'the server exited immediately', `Its output is in ${options.logFile}.`);
+  return { identity, ended };
 }
 
 /**

@@ -95,21 +95,17 @@ class DirectoryReader {
     // Git does not look into a submodule or another nested repository.
     if (path !== '' && existsSync(join(real, '.git')) && !this.#askGit(real, path))
       this.#options.onRemark('gitFailed', path.slice(1));
-    const listing = this.#attempt(path, () => opendirSync(real));
+    using listing = this.#attempt(path, () => opendirSync(real));
     let data: Uint8Array | undefined;
-    try {
-      for (let item; (item = this.#attempt(path, () => listing.readSync())) !== null;) {
-        const { name } = item;
-        const child = `${path}/${name}`;
-        if (name === VALUE_FILE ? isExcluded(child, this.#options) : !this.#isIncluded(name, child)) continue;
-        const file = item.isSymbolicLink() ? this.#resolve(join(real, name), child, this.#real) : join(real, name);
-        const stats = this.#attempt(child, () => statSync(file));
-        if (name === VALUE_FILE) data = this.#file(file, child, stats);
-        else if (stats.isDirectory()) yield* this.#directory(file, child, [...parents, real]);
-        else yield { path: child, data: this.#file(file, child, stats) };
-      }
-    } finally {
-      listing.closeSync();
+    for (let item; (item = this.#attempt(path, () => listing.readSync())) !== null;) {
+      const { name } = item;
+      const child = `${path}/${name}`;
+      if (name === VALUE_FILE ? isExcluded(child, this.#options) : !this.#isIncluded(name, child)) continue;
+      const file = item.isSymbolicLink() ? this.#resolve(join(real, name), child, this.#real) : join(real, name);
+      const stats = this.#attempt(child, () => statSync(file));
+      if (name === VALUE_FILE) data = this.#file(file, child, stats);
+      else if (stats.isDirectory()) yield* this.#directory(file, child, [...parents, real]);
+      else yield { path: child, data: this.#file(file, child, stats) };
     }
     yield { path, data };
   }

@@ -30,8 +30,7 @@ export class RecipeReport {
     const isChecked = recipe === 'queue' || recipe === 'schedule' || nameOf(path) === 'token';
     if (kind === 'update' && !isChecked) this.#overwritten.add(path);
     if (kind !== 'kept') return;
-    const kept = this.#kept.get(recipe) ?? { examples: new Examples(), paths: [] };
-    this.#kept.set(recipe, kept);
+    const kept = this.#kept.getOrInsertComputed(recipe, () => ({ examples: new Examples(), paths: [] }));
     kept.examples.add(path);
     if (kept.paths.length < PATHS_MAX) kept.paths.push(path);
   }

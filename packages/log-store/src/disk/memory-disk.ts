@@ -98,11 +98,7 @@ export class MemoryDisk {
   fork(options: MemoryDiskOptions = this.#options): MemoryDisk {
     const copy = new MemoryDisk(options);
     const files = new Map<MemoryFile, MemoryFile>();
-    const copyOf = (file: MemoryFile): MemoryFile => {
-      const known = files.get(file) ?? file.fork();
-      files.set(file, known);
-      return known;
-    };
+    const copyOf = (file: MemoryFile): MemoryFile => files.getOrInsertComputed(file, () => file.fork());
     copy.#names = new Map([...this.#names].map(([path, file]) => [path, copyOf(file)]));
     copy.#durableNames = new Map([...this.#durableNames].map(([path, file]) => [path, copyOf(file)]));
     copy.#directories = new Set(this.#directories);

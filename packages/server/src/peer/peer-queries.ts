@@ -38,9 +38,8 @@ export class PeerQueries {
 
   /** Resolves with undefined if the peer does not respond within `waitMs`. */
   send(to: ServerId, query: PeerQuery, waitMs: number): Promise<PeerResponse | undefined> {
-    const pending = this.#pending.get(to) ?? new Map<number, (response?: PeerResponse) => void>();
+    const pending = this.#pending.getOrInsertComputed(to, () => new Map());
     if (pending.size >= PENDING_MAX) return Promise.resolve(undefined);
-    this.#pending.set(to, pending);
     const id = this.#nextId++ >>> 0;
     return new Promise((resolve) => {
       const settle = (response?: PeerResponse): void => {

@@ -96,8 +96,7 @@ export class SiteNames {
   }
 
   #admits(parent: string, child: string, countMax: number): boolean {
-    const children = this.#children.get(parent) ?? new Set();
-    this.#children.set(parent, children);
+    const children = this.#children.getOrInsertComputed(parent, () => new Set());
     if (children.size < countMax) children.add(child);
     return children.has(child);
   }

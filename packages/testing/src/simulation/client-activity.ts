@@ -81,12 +81,11 @@ export class ClientActivity implements ClientObserver {
   onSchedule(path: string, after: (ms: number) => number | null): () => void {
     const { jobs, nowMs } = this.#process.scheduler;
     const fullPath = posix.join(this.#chroot, path);
-    const job = jobs.get(fullPath) ?? {
+    const job = jobs.getOrInsertComputed(fullPath, () => ({
       sinceMs: Math.floor(nowMs),
       after: (ms) => after(ms) ?? Infinity,
       hasRun: false,
-    };
-    jobs.set(fullPath, job);
+    }));
     return () => void (job.hasRun = true);
   }
 

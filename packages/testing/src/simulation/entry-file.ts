@@ -69,9 +69,8 @@ async function prepare(process: ScheduledProcess, file: string | URL, options: R
   const globals = { console: consoleOf(process), ...given };
   const inputs = [entry, Object.keys(modules), Object.keys(globals)] as const;
   for (const name of inputs[2]) check(/^[a-z_$][\w$]*$/i.test(name), 'a global', name, 'an identifier');
-  const key = JSON.stringify(inputs);
-  if (!programs.has(key)) programs.set(key, compile(...inputs));
-  return { program: await programs.get(key)!, host: hostOf(process, entry, modules), globals };
+  const program = await programs.getOrInsertComputed(JSON.stringify(inputs), () => compile(...inputs));
+  return { program, host: hostOf(process, entry, modules), globals };
 }
 
 export async function runEntryFile<T>(

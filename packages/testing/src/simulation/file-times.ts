@@ -32,8 +32,7 @@ type Change = 'creates' | 'modifies' | 'setsTimes';
 function onChange(owner: ScheduledProcess, file: unknown, change: Change): void {
   const stats = statOf(file);
   if (stats === undefined) return;
-  const files = written.get(owner.scheduler) ?? new Map<string, Times>();
-  written.set(owner.scheduler, files);
+  const files = written.getOrInsertComputed(owner.scheduler, () => new Map<string, Times>());
   const nowMs = owner.wallMs();
   // A new file may have the inode of a deleted one.
   const birthtime = change === 'creates' ? nowMs : (files.get(inodeOf(stats))?.birthtime ?? nowMs);

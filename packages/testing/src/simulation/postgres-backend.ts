@@ -74,8 +74,7 @@ export class PostgresBackend {
   #isClosed = false;
 
   constructor(process: ScheduledProcess, pool: PostgresPool) {
-    [this.#process, this.#pool, this.#all] = [process, pool, backendsOfPools.get(pool) ?? new Set()];
-    backendsOfPools.set(pool, this.#all);
+    [this.#process, this.#pool, this.#all] = [process, pool, backendsOfPools.getOrInsert(pool, new Set())];
     process.scheduler.cleanups.push(() => this.close());
   }
 

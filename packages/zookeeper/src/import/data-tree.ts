@@ -66,9 +66,7 @@ export class DataTree {
     const acl = reader.vector(() => ({ permissions: reader.int(), scheme: reader.text(), id: reader.text() }));
     // ZooKeeper allows everything on a znode whose ACL is empty.
     if (acl.length === 0 || isOpenAcl(acl)) return undefined;
-    const key = reader.bytes.toString('latin1', start, reader.at);
-    if (!this.#aclsByBytes.has(key)) this.#aclsByBytes.set(key, acl);
-    return this.#aclsByBytes.get(key);
+    return this.#aclsByBytes.getOrInsert(reader.bytes.toString('latin1', start, reader.at), acl);
   }
 
   aclOf(node: number): Acl | undefined {

@@ -119,8 +119,7 @@ function checkZnodes(tree: DataTree): { readonly warnings: string[]; readonly ha
     if (builder.childCount(node) > 0 && lifetimeOf(tree, node)?.kind === 'ephemeral') damaged.add(path, length);
     const acl = tree.aclOf(node);
     if (acl === undefined) return;
-    if (!verdicts.has(acl)) verdicts.set(acl, judgeAcl(acl));
-    ofAcls[verdicts.get(acl)!]?.add(path, length);
+    ofAcls[verdicts.getOrInsertComputed(acl, judgeAcl)]?.add(path, length);
   });
 
   const [damage] = damaged.describe(

@@ -67,8 +67,7 @@ export class Preload {
     for (const part of parts) {
       const { op, path } = part;
       const byPath = op === OP.getData ? this.#data : this.#children;
-      const kept = byPath.get(path) ?? { response: undefined };
-      byPath.set(path, kept);
+      const kept = byPath.getOrInsertComputed(path, () => ({ response: undefined }));
       this.#kept.push(kept);
       const isKnown = kept.response !== undefined || (op !== OP.getData && this.#listings.has(path));
       const children = isKnown || op === OP.getData ? 0 : this.#client.link.childCount(path);

@@ -97,7 +97,7 @@ export function glob(name: string, pattern: string): RegExp {
   const source = pattern.replace(
     /\*+|\?|\[([!^]?)([^\]]+)\]|\\?([^])/g,
     (match, not: string, set?: string, literal?: string) => {
-      if (literal !== undefined) return literal.replace(/\W/, '\\$&');
+      if (literal !== undefined) return RegExp.escape(literal);
       if (set !== undefined) return `[${not && '^'}${set.replaceAll('\\', '\\\\')}]`;
       return match === '?' ? '[^/]' : match === '*' ? '[^/]*' : '.*';
     },

@@ -1,5 +1,5 @@
 /** Runs the code of `zkl cert cluster` on the data of Secrets, in a temporary directory. */
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
 import { describeCertificates } from '@zkl/server/internal/certificates';
@@ -57,14 +57,10 @@ export function renewIfDue(servers: SecretData, authority: SecretData, names: re
 }
 
 async function withDirectories<T>(use: (servers: string, authority: string) => Promise<T>): Promise<T> {
-  const root = await mkdtemp(join(tmpdir(), 'zkl-secrets-')).catch((error: Error) => {
+  await using root = await mkdtempDisposable(join(tmpdir(), 'zkl-secrets-')).catch((error: Error) => {
     throw new CommandError('SECRETS_FAILED', error.message, 'Set TMPDIR to an emptyDir volume in memory.');
   });
-  try {
-    return await use(join(root, 'servers'), join(root, 'authority'));
-  } finally {
-    await rm(root, { recursive: true, force: true });
-  }
+  return await use(join(root.path, 'servers'), join(root.path, 'authority'));
 }
 
 async function writeKeys(directory: string, data: SecretData, keys: readonly string[]): Promise<void> {

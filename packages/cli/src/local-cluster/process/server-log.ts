@@ -24,24 +24,20 @@ const TAIL_BYTES_MAX = 4 * 1024 * 1024;
  * @param fromByte - Skips the content before this offset, typically an earlier size of the file.
  */
 export async function readLogTail(path: string, count: number, fromByte = 0): Promise<LogLine[]> {
-  const file = await open(path, 'r').catch(() => undefined);
+  await using file = await open(path, 'r').catch(() => undefined);
   if (!file) return [];
-  try {
-    const { size } = await file.stat();
-    const start = Math.max(fromByte, size - TAIL_BYTES_MAX, 0);
-    const buffer = Buffer.alloc(Math.max(0, size - start));
-    const { bytesRead } = await file.read(buffer, 0, buffer.length, start);
-    const lines = buffer
-      .toString('utf8', 0, bytesRead)
-      .split('\n')
-      .slice(start > fromByte ? 1 : 0);
-    return lines
-      .filter((line) => line !== '')
-      .slice(-count)
-      .map(parseLogLine);
-  } finally {
-    await file.close();
-  }
+  const { size } = await file.stat();
+  const start = Math.max(fromByte, size - TAIL_BYTES_MAX, 0);
+  const buffer = Buffer.alloc(Math.max(0, size - start));
+  const { bytesRead } = await file.read(buffer, 0, buffer.length, start);
+  const lines = buffer
+    .toString('utf8', 0, bytesRead)
+    .split('\n')
+    .slice(start > fromByte ? 1 : 0);
+  return lines
+    .filter((line) => line !== '')
+    .slice(-count)
+    .map(parseLogLine);
 }
 
 /** Polling interval for new log output. */

@@ -48,8 +48,7 @@ export class ZnodeWarnings {
 
   add(remark: Remark, path: string, detail?: string): void {
     if (remark in LOSSES) this.losses.add(path);
-    if (!this.#paths.has(remark)) this.#paths.set(remark, new Examples());
-    this.#paths.get(remark)!.add(detail ? `${path} ${detail}` : path);
+    this.#paths.getOrInsertComputed(remark, () => new Examples()).add(detail ? `${path} ${detail}` : path);
   }
 
   /** The losses come last, where they are seen. */

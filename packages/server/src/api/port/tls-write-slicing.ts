@@ -39,9 +39,7 @@ export function sliceSocket(socket: Writable): void {
 export function sliceStream(stream: ServerHttp2Stream): void {
   const { session } = stream;
   if (session?.encrypted !== true) return;
-  const sharers = sharersOfSessions.get(session) ?? { count: 0 };
-  sharersOfSessions.set(session, sharers);
-  slice(stream, sharers);
+  slice(stream, sharersOfSessions.getOrInsert(session, { count: 0 }));
 }
 
 function slice(output: Writable, sharers: Sharers): void {

@@ -83,8 +83,6 @@ export class CallGate {
   /** Each caller has its own, so that none can delay or throttle the others. */
   decompressorOf(permit: Permit | undefined): Decompressor {
     const caller = permit?.identity.caller ?? this;
-    const decompressor = this.#decompressors.get(caller) ?? new Decompressor(this.options.expandedBytesMax);
-    this.#decompressors.set(caller, decompressor);
-    return decompressor;
+    return this.#decompressors.getOrInsertComputed(caller, () => new Decompressor(this.options.expandedBytesMax));
   }
 }

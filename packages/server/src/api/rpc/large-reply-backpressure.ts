@@ -22,9 +22,7 @@ export function reserveReply(stream: Http2Stream, method: DescMethod, bytes: num
   if (bytes < LARGE_REPLY_BYTES || method.idempotency !== Idempotency.NO_SIDE_EFFECTS) return undefined;
   const { session } = stream;
   if (session === undefined || stream.destroyed) return undefined;
-  const window = WINDOWS.get(session) ?? new ReplyWindow();
-  WINDOWS.set(session, window);
-  return window.reserve(stream, bytes);
+  return WINDOWS.getOrInsertComputed(session, () => new ReplyWindow()).reserve(stream, bytes);
 }
 
 /**

@@ -57,8 +57,7 @@ export async function jsonBatchFrame(
   batch: EncodedBatch,
   ids: readonly number[],
 ): Promise<() => Buffer> {
-  if (!BATCHES.has(batch)) BATCHES.set(batch, convertBatch(batch));
-  const fields = await BATCHES.get(batch)!;
+  const fields = await BATCHES.getOrInsertComputed(batch, convertBatch);
   return () => {
     if (schema.typeName !== WatchResponseSchema.typeName) {
       const watchIds = ids.length === 0 ? '' : `"watchIds":[${ids.join()}],`;

@@ -69,8 +69,6 @@ export class Refusals {
   #countOf({ caller: name, code }: Refusal): RefusalCount {
     const caller = this.#counts.size < COUNTS_MAX || this.#counts.has(`${name} ${code}`) ? name : '(others)';
     const key = `${caller} ${code}`;
-    const count = this.#counts.get(key) ?? { caller, code, refused: 0, wouldRefuse: 0 };
-    this.#counts.set(key, count);
-    return count;
+    return this.#counts.getOrInsertComputed(key, () => ({ caller, code, refused: 0, wouldRefuse: 0 }));
   }
 }

@@ -80,8 +80,7 @@ export class JwtVerifier {
     const { createLocalJWKSet, errors, jwtVerify } = await importJose();
     const options = { ...this.#expected, algorithms: ALGORITHMS, clockTolerance: CLOCK_TOLERANCE_MS / 1000 };
     for (const key of this.#keys) {
-      const imported = this.#imported.get(key) ?? createLocalJWKSet({ keys: [key.jwk] });
-      this.#imported.set(key, imported);
+      const imported = this.#imported.getOrInsertComputed(key, () => createLocalJWKSet({ keys: [key.jwk] }));
       try {
         const { sub, exp, iat = 0 } = (await jwtVerify(text, imported, options)).payload;
         if (typeof sub !== 'string' || exp === undefined) return refused(CLAIMS_MISSING);

@@ -50,7 +50,7 @@ export class HandshakeQueue {
 
   add(socket: Socket): void {
     const address = socket.remoteAddress ?? '';
-    this.#waiting.set(address, (this.#waiting.get(address) ?? new Set<Socket>()).add(socket));
+    this.#waiting.getOrInsertComputed(address, () => new Set<Socket>()).add(socket);
     socket.once('close', () => {
       const sockets = this.#waiting.get(address);
       if (sockets?.delete(socket) === true && sockets.size === 0) this.#waiting.delete(address);

@@ -1,4 +1,7 @@
-/** A wall time is what the clocks of a zone show, in milliseconds since they showed 1970. */
+/**
+ * A wall time is what the clocks of a zone show, in milliseconds since they showed 1970. Temporal
+ * would compute it, but Safari and some builds of Node.js 26, such as conda-forge's, lack it.
+ */
 import { CronDate } from 'croner';
 import { BoundedCache } from './bounded-cache.ts';
 

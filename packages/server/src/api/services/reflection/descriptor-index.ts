@@ -63,8 +63,7 @@ export class DescriptorIndex {
   }
 
   #addExtension(typeName: string, number: number, file: DescFile): void {
-    const ofType = this.#extensions.get(typeName) ?? new Map<number, DescFile>();
-    this.#extensions.set(typeName, ofType.set(number, file));
+    this.#extensions.getOrInsertComputed(typeName, () => new Map()).set(number, file);
   }
 }
 
