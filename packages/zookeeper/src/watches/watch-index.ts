@@ -27,8 +27,8 @@ export interface Watcher {
 type WatchLimits = Pick<FrontEndLimits, 'watchesMax'>;
 
 /**
- * The heap that a watch takes, with a margin. 50,000 paths of 20 characters took 113 bytes per
- * watch on Node.js 20, and 187 with two watchers each, which need a set.
+ * The heap that a watch takes, with a margin. 50,000 paths of 20 characters took 114 bytes per
+ * watch on Node.js 26, and 147 with two watchers each, which need a set.
  */
 function bytesOf(path: string): number {
   return 170 + 2 * path.length;

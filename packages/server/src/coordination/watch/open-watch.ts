@@ -6,7 +6,7 @@ import type { Watcher } from './watcher.ts';
 
 /**
  * The heap that a watch takes beside its path, with a margin. 50,000 watches of distinct paths of
- * 20 characters took 1,630 bytes each, on Node.js 20 with a policy.
+ * 20 characters took 1,150 bytes each, on Node.js 26 with a policy.
  */
 const WATCH_BYTES = 1_800;
 
