@@ -34,14 +34,6 @@ const PROJECTS: Readonly<Record<string, Project>> = {
     compilerOptions: { module: 'nodenext', lib: ['es2022'], types: ['node'] },
     takes: () => true,
   },
-  'CommonJS with the resolution of before `exports`': {
-    type: 'commonjs',
-    compilerOptions: {
-      ...{ module: 'commonjs', moduleResolution: 'node10', ignoreDeprecations: '6.0', esModuleInterop: true },
-      ...{ lib: ['es2022'], types: ['node'] },
-    },
-    takes: () => true,
-  },
   'a page, without the types of Node.js': {
     type: 'module',
     compilerOptions: {
