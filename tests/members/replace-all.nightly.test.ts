@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
-import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
+import { createClient, type Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, test } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.ts';
@@ -47,7 +47,7 @@ test('clients that know only the first address see no error while the cluster is
   const { endpoints, tls } = cluster;
   let made = 0;
   // Every other client works as in a browser, without streams.
-  const open = (options?: Partial<NodeClientOptions> | string): Client =>
+  const open = (options?: object | string): Client =>
     createClient({ endpoints, tls, timeoutMs: PATIENCE_MS, stream: made++ % 2 === 0, ...(options as object) });
   const operator = cleanup.use(open());
   const idle = [cleanup.use(open()), cleanup.use(open())];

@@ -21,8 +21,7 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
   for (const { path, code } of files) {
     write(path, code);
     if (!required.has(path)) continue;
-    // `jose` is an ES module, which Jest can load only with `import()`.
-    const converted = await toCommonJs(code, { keepsDynamicImport: true, keepsBuiltinsLive: true });
+    const converted = await toCommonJs(code, { keepsBuiltinsLive: true });
     write(path.replace('dist/esm/', 'dist/cjs/'), converted);
   }
   const outside = files.flatMap(({ imports }) => imports).filter((path) => !/^(?:node:|zkl:|dist\/|\.)/.test(path));

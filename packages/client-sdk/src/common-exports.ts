@@ -17,7 +17,7 @@ export {
 } from './base/api/zkl-error.ts';
 export type { ZklErrorInit } from './base/api/zkl-error.ts';
 export type * from './base/api/call-options.ts';
-export type { ClientLogFields, ClientLogger, ClientOptions } from './base/api/client-options.ts';
+export type { ClientInput, ClientLogFields, ClientLogger, ClientOptions } from './base/api/client-options.ts';
 export type { Credentials, Grant, Identity, SecurityStatus } from './base/api/credentials.ts';
 export {
   bytesCodec,
@@ -32,7 +32,7 @@ export type { TypedEvent } from './client/typed-znode/typed-watch.ts';
 export type { HistoryChange } from './engine/cluster/cluster-uuids.ts';
 export type { Session, SessionOptions, SessionState } from './client/api/session.ts';
 export type * from './base/api/transaction.ts';
-export type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from './base/api/mirror.ts';
+export type { Mirror, MirrorChange, MirrorNode, MirrorOptions, TypedMirrorNode } from './base/api/mirror.ts';
 export type * from './base/api/watch.ts';
 export type { MultiReadAnswer, MultiReadItem, MultiReadResult } from './base/api/multi-read.ts';
 export type { CloseOptions } from './base/options/close-options.ts';

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { withEnvironment } from './environment.ts';
+import { expandString } from './base/options/connection-string.ts';
+import { parseNodeString, withEnvironment } from './environment.ts';
 import { createClient } from './index.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
@@ -94,5 +95,22 @@ describe('a password in an address', () => {
     ['https://a,https://b:2/@zkl', { endpoints: ['https://a', 'https://b:2/@zkl'] }],
   ])('is not seen in %s', (ZKL_ENDPOINTS, options) => {
     expect(withEnvironment({}, { ZKL_ENDPOINTS })).toMatchObject(options);
+  });
+});
+
+describe('a connection string as endpoints', () => {
+  it('is parsed like the argument, and the options that are set override its query', () => {
+    const endpoints = 'zkls://a:1,b:2/shop?caFile=ca.pem&timeoutMs=5&stream=false';
+    expect(expandString({ endpoints, timeoutMs: 7, stream: undefined }, parseNodeString)).toEqual({
+      ...parseNodeString(endpoints),
+      timeoutMs: 7,
+    });
+  });
+
+  it('reads no variable, and an empty one is refused', async () => {
+    vi.stubEnv('ZKL_TOKEN_FILE', 'no-such-file');
+    await createClient({ endpoints: 'zkl://127.0.0.1:1', timeoutMs: 5 }).close();
+    expect(() => createClient({ endpoints: 'zkl://127.0.0.1:1/?timeoutMs=0' })).toThrow('timeoutMs');
+    expect(() => createClient({ endpoints: '' })).toThrow('names no server');
   });
 });

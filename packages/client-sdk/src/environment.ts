@@ -1,4 +1,10 @@
-import { parseConnectionString, parseValue, refusePassword, takeFromQuery } from './base/options/connection-string.ts';
+import {
+  overrideOptions,
+  parseConnectionString,
+  parseValue,
+  refusePassword,
+  takeFromQuery,
+} from './base/options/connection-string.ts';
 
 /** Where `zkl-server` listens by default. */
 const DEFAULT_ENDPOINT = '127.0.0.1:7001';
@@ -46,8 +52,5 @@ export function withEnvironment(options: object, environment: NodeJS.ProcessEnv)
   const get = (name: string): string | undefined => clientVariable(environment, `ZKL_${name}`);
   const tls = { caFile: get('CA_FILE'), certFile: get('CERT_FILE'), keyFile: get('KEY_FILE') };
   const defaults = { ...tls, tokenFile: get('TOKEN_FILE'), token: get('TOKEN') };
-  return {
-    ...parseEndpoints(get('ENDPOINTS') ?? DEFAULT_ENDPOINT, defaults),
-    ...Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)),
-  };
+  return overrideOptions(parseEndpoints(get('ENDPOINTS') ?? DEFAULT_ENDPOINT, defaults), options);
 }

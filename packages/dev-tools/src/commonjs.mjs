@@ -10,12 +10,11 @@ const BUILTIN_NAMESPACE = /^import \* as (\w+) from ("node:[\w/]+");$/gm;
  *
  * @param {string} code
  * @param {object} options
- * @param {boolean} [options.keepsDynamicImport] - By default, it becomes a deferred `require`.
  * @param {boolean} [options.keepsBuiltinsLive] - By default, `import * as fs` copies the module
  *   when it is loaded, and so ignores later spies and instrumentation.
  * @returns {Promise<string>}
  */
-export async function toCommonJs(code, { keepsDynamicImport = false, keepsBuiltinsLive = false } = {}) {
+export async function toCommonJs(code, { keepsBuiltinsLive = false } = {}) {
   const load = () => (keepsBuiltinsLive ? code.replace(BUILTIN_NAMESPACE, 'var $1 = require($2);') : code);
   const bundle = await rollup({
     input: 'chunk',
@@ -30,7 +29,8 @@ export async function toCommonJs(code, { keepsDynamicImport = false, keepsBuilti
     interop: 'auto',
     // Live bindings are getters, which `jest.spyOn` cannot replace and which slow down each call.
     externalLiveBindings: false,
-    dynamicImportInCjs: keepsDynamicImport,
+    // Jest needs a flag for `import()`, so it becomes a deferred `require`.
+    dynamicImportInCjs: false,
   });
   return output[0].code;
 }

@@ -489,7 +489,7 @@ export class FileLogStore implements LogStore {
     }
   }
 
-  async openSnapshot(): Promise<SnapshotReader | undefined> {
+  async openSnapshot(): Promise<(SnapshotReader & AsyncDisposable) | undefined> {
     const { snapshots } = this.#requireOpen();
     const { disk, reuseBuffers } = this.#settings;
     if (snapshots.newest === undefined) return undefined;
@@ -636,6 +636,10 @@ export class FileLogStore implements LogStore {
   close(): Promise<void> {
     if (this.#closing !== undefined) return this.#closing.catch(() => undefined);
     return (this.#closing = this.#close());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   get #closed(): boolean {

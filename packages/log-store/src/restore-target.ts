@@ -134,6 +134,10 @@ export class RestoreTarget {
     }
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #discard(): Promise<void> {
     return rm(join(this.folder, RESTORE_DIRECTORY), { recursive: true, force: true });
   }

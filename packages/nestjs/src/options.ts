@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { ConfigurableModuleBuilder, Logger, type ConfigurableModuleHost } from '@nestjs/common';
-import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
+import { createClient, type Client, type ClientInput, type NodeClientOptions } from '@zkl/client-sdk';
 import { checkAdapter, graceMsOf, parseEndpoints } from '@zkl/client-sdk/internal';
 import manifest from '../package.json' with { type: 'json' };
 
@@ -11,7 +11,7 @@ import manifest from '../package.json' with { type: 'json' };
  */
 export type ZklModuleOptions =
   | string
-  | ((NodeClientOptions | Omit<NodeClientOptions, 'endpoints'> | { readonly client: Client }) & {
+  | ((ClientInput<NodeClientOptions> | Omit<NodeClientOptions, 'endpoints'> | { readonly client: Client }) & {
       /** Whether this process runs `@Scheduled` jobs, as in `ScheduleModule`. Default: true. */
       readonly cronJobs?: boolean | undefined;
       /**

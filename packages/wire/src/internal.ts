@@ -1,6 +1,7 @@
 // Shared by zkl's own packages. Any release may change these exports.
 export { COMMAND_KINDS, KINDS_BY_NUMBER, levelToApply, type KindName } from './commands/command-kinds.ts';
 export { callGuarded } from './options/call-guarded.ts';
+export { isError } from './options/is-error.ts';
 export { LOGGERS_HINT, toLoggerAdapter, type LoggerAdapter } from './options/logger-adapter.ts';
 export {
   formatEntryName,

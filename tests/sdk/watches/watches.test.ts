@@ -1,14 +1,17 @@
+import assert from 'node:assert/strict';
 import {
   createClient,
   jsonCodec,
   textCodec,
+  type ChangeEvent,
   type Client,
+  type ClientLogFields,
   type StandardSchema,
   type WatchEvent,
   type WatchStep,
 } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
 import { IDLE_DELAYS } from '../../../packages/client-sdk/src/engine/cluster/server-connection.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { freePort } from '../../support/ports.ts';
@@ -62,6 +65,36 @@ describe('a watch', () => {
     ]);
     expect(steps[1]?.zxid).toBe(zxid);
     expect(watch.zxid).toBe(steps[2]?.zxid);
+  });
+
+  it('an event has text(), and is still plain data', async () => {
+    await client.create('/text', 'grüß');
+    await using watch = client.watch('/text', { data: true, snapshot: true });
+    const events = watch[Symbol.asyncIterator]();
+    const next = async () => (await events.next()).value as WatchEvent;
+    const reset = await next();
+    expect(reset.type === 'reset' && reset.nodes.map(({ text }) => text())).toEqual(['grüß']);
+    const { zxid } = await client.set('/text', 'a');
+    const event = (await next()) as ChangeEvent;
+    const plain = { type: 'set', path: '/text', zxid, data: Uint8Array.of(97) };
+    expect(event.text()).toBe('a');
+    for (const each of [event, { ...event }, structuredClone(event)]) assert.deepStrictEqual(each, plain);
+    expect({ ...Object.assign(event, { text: 'own' }) }).toEqual({ ...plain, text: 'own' });
+    await client.set('/text', null);
+    await client.delete('/text');
+    expect([await next(), await next()].map((each) => (each as ChangeEvent).text())).toEqual(['', '']);
+  });
+
+  it('text() throws without the option data, and await using stops the watch', async () => {
+    let events: AsyncIterator<WatchEvent>;
+    {
+      await using watch = client.watch('/no-text');
+      await watch.ready();
+      events = watch[Symbol.asyncIterator]();
+      await client.create('/no-text', 'a');
+      expect(((await events.next()).value as ChangeEvent).text).toThrow('{ data: true }');
+    }
+    expect((await events.next()).done).toBe(true);
   });
 
   it('a watch resumes from a zxid, even an old one that another client obtained', async () => {
@@ -269,6 +302,66 @@ describe('a watch', () => {
     })();
     await reading;
     expect(() => client.watch('/snap', { scope: 'all' as never })).toThrow('Invalid scope: "all"');
+  });
+});
+
+describe('a mirror with a schema', () => {
+  const numbers = (onValidate: (value: unknown) => unknown): StandardSchema<number> => ({
+    '~standard': {
+      version: 1,
+      vendor: 'test',
+      async validate(value) {
+        await onValidate(value);
+        return typeof value === 'number' ? { value } : { issues: [{ message: 'not a number' }] };
+      },
+    },
+  });
+
+  it('validates only what changed, keeps the last valid value, and reports invalid data', async () => {
+    const logged: ClientLogFields[] = [];
+    const logger = { info: () => undefined, warn: (fields: ClientLogFields) => void logged.push(fields) };
+    await using own = createClient({ endpoints: cluster.endpoints.join(), logger });
+    await own.put('/sizes/a', '1');
+    await own.put('/sizes/b', '"one"');
+    const validated: unknown[] = [];
+    await using mirror = await own.mirror('/sizes', { schema: numbers((value) => validated.push(value)) });
+    const show = (path: string) => [mirror.get(path)!.value, mirror.get(path)!.error?.code];
+    const after = async (write: Promise<{ zxid: bigint }>) =>
+      mirror.reached((await write).zxid).then(() => show('/sizes/a'));
+    expectTypeOf(mirror.get('/sizes/a')!.value).toEqualTypeOf<number | undefined>();
+    expect(['/sizes', '/sizes/a', '/sizes/b'].map(show)).toEqual([
+      [undefined, undefined],
+      [1, undefined],
+      [undefined, 'INVALID_VALUE'],
+    ]);
+    validated.length = 0;
+    expect(await after(own.set('/sizes/a', '2'))).toEqual([2, undefined]);
+    expect(validated).toEqual([2]);
+    expect(await after(own.set('/sizes/a', ''))).toEqual([2, 'INVALID_VALUE']);
+    const replace = own.transaction().delete('/sizes/a').create('/sizes/a', 'true');
+    expect(await after(replace.commit())).toEqual([undefined, 'INVALID_VALUE']);
+    expect(await after(own.set('/sizes/a', '3'))).toEqual([3, undefined]);
+    const reported = logged.filter(({ event }) => event === 'invalid_data');
+    expect(reported.map(({ path }) => path)).toEqual(['/sizes/b', '/sizes/a', '/sizes/a']);
+  });
+
+  it('shows no part of a transaction while the schema waits, and closes meanwhile', async () => {
+    await client.put('/waits/a', '1');
+    const asked = Promise.withResolvers<void>();
+    const schema = numbers((value) => value === 3 && new Promise(() => asked.resolve()));
+    const mirror = await client.mirror('/waits', { schema });
+    await client.transaction().set('/waits/a', '2').create('/waits/b', '3').commit();
+    await asked.promise;
+    await mirror.close();
+    expect([mirror.get('/waits/a')?.value, mirror.size]).toEqual([1, 2]);
+    expect(mirror.signal.reason).toMatchObject({ code: 'ABORTED' });
+  });
+
+  it('takes a codec, and refuses anything else', async () => {
+    await client.put('/codec', 'a');
+    await using mirror = await client.mirror('/codec', { schema: textCodec });
+    expect(mirror.get('/codec')?.value).toBe('a');
+    await expect(client.mirror('/codec', { schema: {} as never })).rejects.toThrow('Invalid codec');
   });
 });
 

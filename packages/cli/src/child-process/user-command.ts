@@ -161,7 +161,7 @@ function start(
 
 function notStarted(words: readonly string[], error: unknown): CommandError {
   if (error instanceof CommandError) return error;
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = Error.isError(error) ? error.message : String(error);
   return new CommandError(
     'COMMAND_NOT_STARTED',
     `${programOf(words[0] ?? '')} could not be started: ${redactText(reason)}`,

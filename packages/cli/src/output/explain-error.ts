@@ -88,7 +88,7 @@ export function explainError(
   if (error instanceof UsageError || error instanceof CertificateError)
     return plain('USAGE', error.message, error.hint, EXIT_USAGE);
   if (error instanceof CommandError) return plain(error.code, error.message, error.hint, error.exitCode, error.effect);
-  if (error instanceof Error && error.name === 'AbortError')
+  if (Error.isError(error) && error.name === 'AbortError')
     return plain(
       'INTERRUPTED',
       'interrupted',
@@ -96,8 +96,9 @@ export function explainError(
       EXIT_INTERRUPTED,
       dataWriters.has(command) ? NO_EFFECT : undefined,
     );
-  const { code, message } =
-    error instanceof Error ? (error as NodeJS.ErrnoException) : { code: undefined, message: String(error) };
+  const { code, message } = Error.isError(error)
+    ? (error as NodeJS.ErrnoException)
+    : { code: undefined, message: String(error) };
   // An unexpected error may have occurred after the write was sent, so the outcome is unknown.
   return plain(code ?? 'INTERNAL', message, undefined, code === undefined && isWrite ? EXIT_UNKNOWN : EXIT_FAILED);
 }

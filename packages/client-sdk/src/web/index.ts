@@ -1,5 +1,5 @@
 import type { Client } from '../client/api/client.ts';
-import type { ClientOptions } from '../base/api/client-options.ts';
+import type { ClientInput } from '../base/api/client-options.ts';
 import { createWebClient } from './web-client.ts';
 import { checkClientArguments } from '../base/options/call-arguments.ts';
 
@@ -22,7 +22,7 @@ export * from '../common-exports.ts';
  * const { value } = await client.register.read();
  * ```
  */
-export function createClient(input: string | ClientOptions): Client {
+export function createClient(input: string | ClientInput): Client {
   checkClientArguments(input, arguments[1]);
   return createWebClient(input);
 }

@@ -1,4 +1,4 @@
-import type { ClientOptions } from '../base/api/client-options.ts';
+import type { ClientInput } from '../base/api/client-options.ts';
 import type { Client } from '../client/api/client.ts';
 import type { TelemetryOptions } from '../base/api/telemetry-options.ts';
 import { splitTelemetry } from '../engine/telemetry/open-telemetry.ts';
@@ -14,7 +14,7 @@ export type { TelemetryOptions };
  *
  * @throws {@link BadArgumentsError} if the options are malformed.
  */
-export function createClient(input: ClientOptions & { readonly telemetry?: TelemetryOptions | undefined }): Client {
+export function createClient(input: ClientInput & { readonly telemetry?: TelemetryOptions | undefined }): Client {
   checkClientArguments(input, arguments[1]);
   const { rest, observer } = splitTelemetry(input);
   return createWebClient(rest, observer);

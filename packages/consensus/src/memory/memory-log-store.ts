@@ -127,7 +127,7 @@ export class MemoryLogStore implements LogStore {
     this.#purge(zxid);
   }
 
-  openSnapshot(): Promise<SnapshotReader | undefined> {
+  openSnapshot(): Promise<(SnapshotReader & AsyncDisposable) | undefined> {
     return Promise.resolve(this.#snapshot && readerOf(this.#snapshot));
   }
 
@@ -145,6 +145,10 @@ export class MemoryLogStore implements LogStore {
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   get #last(): Zxid {
@@ -183,8 +187,9 @@ async function collectSnapshot(
   return { zxid, bytes, memberList };
 }
 
-function readerOf({ zxid, bytes }: StoredSnapshot): SnapshotReader {
-  return { zxid: { ...zxid }, sizeBytes: bytes.byteLength, chunks: slices(bytes), close: () => Promise.resolve() };
+function readerOf({ zxid, bytes }: StoredSnapshot): SnapshotReader & AsyncDisposable {
+  const close = () => Promise.resolve();
+  return { zxid: { ...zxid }, sizeBytes: bytes.byteLength, chunks: slices(bytes), close, [Symbol.asyncDispose]: close };
 }
 
 async function collect(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<Uint8Array> {

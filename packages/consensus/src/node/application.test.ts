@@ -170,7 +170,7 @@ describe('bytes stay valid', () => {
       yield* reusing();
     })();
     const reader = { zxid: node.status.applied, sizeBytes: 3, chunks, close: () => Promise.resolve() };
-    vi.spyOn(logStore, 'openSnapshot').mockResolvedValue(reader);
+    vi.spyOn(logStore, 'openSnapshot').mockResolvedValue({ ...reader, [Symbol.asyncDispose]: reader.close });
     const restore = vi.fn(buffer);
     await create({ voters: [1, 2, 3], logStore, stateMachine: textListWith({ restore }) }).start();
     expect(restore).toHaveResolvedWith(Buffer.from('abc'));

@@ -1,4 +1,6 @@
+import { classOf } from './argument-checks.ts';
+
 /** Converts any thrown value to an Error. */
 export function asError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(String(thrown));
+  return thrown instanceof Error || classOf(thrown) === 'Error' ? (thrown as Error) : new Error(String(thrown));
 }

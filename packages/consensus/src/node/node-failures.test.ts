@@ -242,7 +242,7 @@ it('gives a backup its newest snapshot, and closes one that is malformed', async
   expect(await text((await source.openSnapshot())!.chunks)).toBe('a\n');
   const chunks = Readable.from([Buffer.from('zkl member list\n')]);
   const reader = { ...(await source.openSnapshot())!, chunks, close: vi.fn() };
-  vi.spyOn(leader.logStore, 'openSnapshot').mockResolvedValue(reader);
+  vi.spyOn(leader.logStore, 'openSnapshot').mockResolvedValue({ ...reader, [Symbol.asyncDispose]: reader.close });
   await expect(source.openSnapshot()).rejects.toThrow('truncated');
   expect(reader.close).toHaveBeenCalledOnce();
 });

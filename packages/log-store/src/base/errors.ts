@@ -132,7 +132,7 @@ export function isStoreFailure(error: unknown): error is LogStoreError {
 export function diskError(doing: string, cause: unknown): Error {
   const code = systemCodeOf(cause);
   if (cause instanceof LogStoreError) return cause;
-  if (code === undefined) return cause instanceof Error ? cause : new Error(String(cause));
+  if (code === undefined) return Error.isError(cause) ? cause : new Error(String(cause));
   if (DISK_FULL_CODES.has(code)) {
     return new LogStoreError(
       'DISK_FULL',

@@ -153,7 +153,7 @@ export class MemoryDisk {
         try {
           resolve(work());
         } catch (error) {
-          reject(error instanceof Error ? error : new Error(String(error)));
+          reject(Error.isError(error) ? error : new Error(String(error)));
         }
       };
       if (incarnation !== this.#incarnation) return;

@@ -68,7 +68,11 @@ export async function readSnapshotInfo(disk: Disk, path: string, zxid: Zxid): Pr
  * Opens a snapshot for reading. Each block is verified before it is yielded. With `reuseBuffers`,
  * its bytes are valid only until the next one is requested.
  */
-export async function openSnapshotFile(disk: Disk, info: SnapshotInfo, reuseBuffers: boolean): Promise<SnapshotReader> {
+export async function openSnapshotFile(
+  disk: Disk,
+  info: SnapshotInfo,
+  reuseBuffers: boolean,
+): Promise<SnapshotReader & AsyncDisposable> {
   const file = await disk.open(info.path, 'read');
   let closed = false;
   const close = async (): Promise<void> => {
@@ -81,6 +85,7 @@ export async function openSnapshotFile(disk: Disk, info: SnapshotInfo, reuseBuff
     sizeBytes: info.stateBytes,
     chunks: blocksOf(file, info, close, reuseBuffers),
     close,
+    [Symbol.asyncDispose]: close,
   };
 }
 

@@ -99,7 +99,7 @@ export class BackupSender {
     }
     const page = await awaitPage(transfer);
     if (this.#transfer !== transfer) return broken('it was cancelled, or the server is shutting down');
-    if (page instanceof Error) {
+    if (Error.isError(page)) {
       this.giveUp(page.message);
       return broken(page.message);
     }

@@ -15,7 +15,7 @@ export function exitWith(error: unknown): never {
   const lines = rewriteCommandHint(reason.message)
     .split('\n')
     .map((line) => `zkl-server: ${reason.code}: ${line}`);
-  if (reason.code === 'INTERNAL' && error instanceof Error)
+  if (reason.code === 'INTERNAL' && Error.isError(error))
     lines.push(...(error.stack?.split('\n') ?? []).map((line) => `  ${line}`));
   process.stderr.write(`${lines.map(escapeControls).join('\n')}\n`);
   process.exit(reason.exitCode);

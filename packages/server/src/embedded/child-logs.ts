@@ -57,7 +57,7 @@ function splitErrors({ event, ...given }: LogFields): Pick<LogLine, 'fields' | '
   const fields: Record<string, unknown> = {};
   const errors: Record<string, SerializedError> = {};
   for (const [key, value] of Object.entries(given)) {
-    if (value instanceof Error) errors[key] = serializeError(value);
+    if (Error.isError(value)) errors[key] = serializeError(value);
     else fields[key] = sendable(value);
   }
   return { fields: { event, ...fields }, errors };

@@ -21,7 +21,7 @@ export interface SerializedError {
 }
 
 export function serializeError(thrown: unknown, depth = 0): SerializedError {
-  const error = thrown instanceof Error ? thrown : new Error(inspect(thrown));
+  const error = Error.isError(thrown) ? thrown : new Error(inspect(thrown));
   const { name, message, stack, cause, ...own } = error;
   const properties = Object.fromEntries(Object.entries(own).map(([key, value]) => [key, sendable(value)]));
   return {

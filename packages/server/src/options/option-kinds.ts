@@ -97,7 +97,7 @@ export const parsed = <I, O>(parse: (value: unknown) => O, meta: OptionMeta) =>
         try {
           return parse(value);
         } catch (error) {
-          context.addIssue({ code: 'custom', message: error instanceof Error ? error.message : String(error) });
+          context.addIssue({ code: 'custom', message: Error.isError(error) ? error.message : String(error) });
           return z.NEVER;
         }
       })

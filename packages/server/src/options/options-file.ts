@@ -61,7 +61,7 @@ function readText(file: string): string {
   try {
     return readTextOnce(file);
   } catch (error) {
-    throw fileError(file, `cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    throw fileError(file, `cannot be read: ${Error.isError(error) ? error.message : String(error)}`);
   }
 }
 
@@ -96,7 +96,7 @@ function valueOf(file: string, document: Document): unknown {
   } catch (error) {
     throw fileError(
       file,
-      `is neither YAML nor JSON: ${yamlReason(error instanceof Error ? error.message : String(error))}`,
+      `is neither YAML nor JSON: ${yamlReason(Error.isError(error) ? error.message : String(error))}`,
     );
   }
 }

@@ -120,5 +120,5 @@ const MISCONFIGURATIONS: ReadonlySet<PeerErrorCode> = new Set<PeerErrorCode>([
  */
 export function peerErrorOf(error: unknown, code: PeerErrorCode): PeerError {
   if (error instanceof PeerError) return error;
-  return new PeerError(code, error instanceof Error ? error.message : String(error), { cause: error });
+  return new PeerError(code, Error.isError(error) ? error.message : String(error), { cause: error });
 }

@@ -3,6 +3,7 @@ import nodeCrypto from 'node:crypto';
 import { EventEmitter, on } from 'node:events';
 import timers from 'node:timers';
 import timerPromises from 'node:timers/promises';
+import util from 'node:util';
 import { TestClusterError } from '../errors.ts';
 import { Random } from '../virtual-time/random.ts';
 import { fillRandom, installGlobals, replace, replaceTimers, type Sources } from '../virtual-time/virtual-globals.ts';
@@ -105,6 +106,8 @@ export function rejectFakeTimers(): void {
 }
 
 export function installNodeGlobals(): void {
+  // Loaded later, it would combine virtual timers with the real clock, and escape the guards.
+  Reflect.get(util, 'throttle');
   installGlobals(sources);
   replaceTimers(timers, sources);
   replace(timerPromises, running, {

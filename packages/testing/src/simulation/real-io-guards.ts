@@ -27,6 +27,9 @@ const failLoop = (owner: ScheduledProcess): Error =>
   fail(owner, 'is in a loop that never yields', 'Await a timer in it, or time cannot pass');
 
 function failIo(owner: ScheduledProcess, what: string): Error {
+  const [, helper] = /node:internal\/util\/(throttle|debounce):/.exec(siteOf(failIo).stack ?? '') ?? [];
+  if (helper !== undefined)
+    return fail(owner, `used util.${helper}`, 'Its timer and clock are real, so use a version built on setTimeout');
   if (what === 'Timeout' || what === 'Immediate')
     return fail(owner, 'set a real timer', 'Import the simulation before the module that sets it');
   return fail(

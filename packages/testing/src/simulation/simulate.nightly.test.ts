@@ -8,7 +8,7 @@ import os from 'node:os';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { scheduler, setInterval as every, setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
+import util, { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { createClient, withLock } from '@zkl/client-sdk';
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
@@ -430,6 +430,15 @@ describe('rejects', () => {
     ],
   ])('a process that %s, and names the place', async (what, main) => {
     await expect(inProcess(main)).rejects.toThrow(new RegExp(`^Seed 1 .* a ${what} at ${here}`));
+  });
+
+  // Node.js 26.0 has neither.
+  test.each(['throttle', 'debounce'].filter((name) => name in util))('util.%s, by name', async (name) => {
+    const limit = Reflect.get(util, name) as (...values: unknown[]) => () => Promise<void>;
+    const call = limit(ignore, ...(name === 'throttle' ? [1, 1_000] : [1_000]));
+    await expect(inProcess(() => Promise.all([call(), call()]))).rejects.toThrow(
+      new RegExp(`a used util.${name} at ${here}`),
+    );
   });
 
   test('a remote call that never returns', async () => {

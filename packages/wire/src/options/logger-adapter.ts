@@ -1,4 +1,5 @@
 /** Adapts the application's logger for clients and servers, so that both take the same ones. */
+import { isError } from './is-error.ts';
 import { callGuarded } from './call-guarded.ts';
 
 type Level = 'debug' | 'info' | 'warn' | 'error' | 'fatal';
@@ -70,7 +71,7 @@ function toJson(fields: object): string {
   const seen = new Set<Error>();
   return JSON.stringify(fields, function (this: Readonly<Record<string, unknown>>, key, value: unknown) {
     const original = this[key];
-    if (!(original instanceof Error)) return typeof value === 'bigint' ? String(value) : value;
+    if (!isError(original)) return typeof value === 'bigint' ? String(value) : value;
     const { name, code, message, stack, cause, errors } = original as AggregateError & { code?: unknown };
     // Causes can form a cycle.
     if (seen.has(original)) return message;

@@ -52,5 +52,5 @@ function isOtherKind(options: unknown): boolean {
   if (typeof options === 'string') return !/^(SIG|$)/.test(options);
   // These ask for nothing: `false` comes from `condition && options`, and -1 is "any version".
   if (options === false || options === -1) return false;
-  return /Function$|^(Number|BigInt|Boolean|Promise|AbortSignal|URL|Map)$/.test(kindOf(options));
+  return /Function$|^Temporal\.|^(Number|BigInt|Boolean|Promise|AbortSignal|URL|Map)$/.test(kindOf(options));
 }

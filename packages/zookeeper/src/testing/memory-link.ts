@@ -180,6 +180,10 @@ export class MemoryLink implements Link {
     this.isClosed = true;
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #refused(code: ErrorCode): RefusedReply {
     const zxid = this.#host.state.appliedZxid;
     return { kind: 'refused', zxid, code, outcome: 'rejected', retryable: false, path: undefined, leaderId: 1 };

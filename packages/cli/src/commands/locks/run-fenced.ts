@@ -33,7 +33,7 @@ export function applyQuiet(context: Context, options: OptionValues<[typeof quiet
 /** Appends why the lock or leadership was lost, such as an expired session or a refusal. */
 export function withCause(what: string, { signal }: Pick<Holding, 'signal'>): string {
   const reason: unknown = signal.reason;
-  return reason instanceof Error ? `${what} (${reason.message})` : what;
+  return Error.isError(reason) ? `${what} (${reason.message})` : what;
 }
 
 /** The error for a lock whose signal was aborted by a cancellation, if it was. */

@@ -5,12 +5,12 @@ import { DueRuns } from './watch-run-input.ts';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const stat = (version: number): Stat => ({ version }) as Stat;
 const change = (type: ChangeEvent['type'], path: string, zxid: bigint, data?: string): ChangeEvent => ({
-  ...{ type, path, zxid },
+  ...{ type, path, zxid, text: () => data ?? '' },
   ...(data !== undefined && { data: bytes(data), stat: stat(Number(zxid)) }),
 });
 const step = (zxid: bigint, ...events: ChangeEvent[]): WatchStep => ({ kind: 'events', zxid, events });
 const state = (zxid: bigint, reason: 'requested' | 'historyGone', ...paths: string[]): WatchStep => {
-  const nodes = paths.map((path) => ({ path, stat: stat(0), data: bytes('old') }));
+  const nodes = paths.map((path) => ({ path, stat: stat(0), data: bytes('old'), text: () => 'old' }));
   return { kind: 'reset', zxid, reset: { type: 'reset', reason, zxid, nodes } };
 };
 

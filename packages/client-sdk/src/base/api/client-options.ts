@@ -18,8 +18,8 @@ export interface ClientLogFields {
    *   live value.
    * - `callback_failed`: a listener threw or rejected, or a partition handler did after its signal
    *   was aborted.
-   * - `invalid_data`: a service instance, an assignment of partitions or the stored limit of a
-   *   semaphore is invalid, and is ignored.
+   * - `invalid_data`: a service instance, a value in a mirror, an assignment of partitions or the
+   *   stored limit of a semaphore is invalid, and is ignored.
    * - `recipe_failed`: a znode cannot be announced or released, a job cannot be scheduled, a mirror
    *   or a view has stopped, or the watch for `onLeader` failed.
    * - `handover_timed_out`: a close or an expired redlock stopped waiting for the client's writes,
@@ -52,6 +52,11 @@ export interface ClientLogger {
   info(fields: ClientLogFields, message: string): void;
   warn(fields: ClientLogFields, message: string): void;
 }
+
+/** Options whose `endpoints` may be a connection string. The other options override its query. */
+export type ClientInput<Options = ClientOptions> = Omit<Options, 'endpoints'> & {
+  readonly endpoints: string | readonly string[];
+};
 
 /** Options of {@link createClient}. A value that is out of range throws `BAD_ARGUMENTS`. */
 export interface ClientOptions {

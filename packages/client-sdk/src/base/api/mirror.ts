@@ -1,4 +1,5 @@
 import type { Stat } from './results.ts';
+import type { ZklError } from './zkl-error.ts';
 
 /** Options of {@link Calls.mirror}. */
 export interface MirrorOptions {
@@ -18,6 +19,14 @@ export interface MirrorNode {
    * `numChildren`, `cversion` and `pzxid` in the mirror.
    */
   readonly stat: Stat;
+}
+
+/** A znode in a mirror that has a schema. */
+export interface TypedMirrorNode<T> extends MirrorNode {
+  /** The last valid value that the mirror has seen in this znode, if any. Do not modify it. */
+  readonly value: T | undefined;
+  /** `INVALID_VALUE` while the data are invalid, unless the znode has never had any. */
+  readonly error: ZklError | undefined;
 }
 
 /** One update of a mirror. */
@@ -47,7 +56,7 @@ export interface MirrorChange {
  * console.log(config.get('/config/colour')?.text());
  * ```
  */
-export interface Mirror extends AsyncDisposable {
+export interface Mirror<Node extends MirrorNode = MirrorNode> extends AsyncDisposable {
   readonly path: string;
   /** The zxid of the state that the mirror shows. */
   readonly zxid: bigint;
@@ -65,11 +74,11 @@ export interface Mirror extends AsyncDisposable {
    *
    * @param path - The absolute path, as you would pass it to the client.
    */
-  get(path: string): MirrorNode | undefined;
+  get(path: string): Node | undefined;
   /** Returns the sorted names of a znode's children. */
   children(path: string): readonly string[];
   /** Iterates all znodes, in no particular order. */
-  nodes(): Iterable<MirrorNode>;
+  nodes(): Iterable<Node>;
   /**
    * Resolves once the mirror shows this zxid or a later one.
    *

@@ -73,6 +73,12 @@ export interface ChangeEvent {
   readonly data?: Uint8Array | null;
   /** Present if the watch has the option `previousData`, except for a created znode. */
   readonly previousData?: Uint8Array | null;
+  /**
+   * The data as UTF-8; `''` when it is null or the znode was deleted. Copies of the event lack it.
+   *
+   * @throws {@link BadArgumentsError} if the watch does not have the option `data`.
+   */
+  text(): string;
 }
 
 /** A znode in a snapshot. */
@@ -81,6 +87,8 @@ export interface SnapshotNode {
   readonly stat: Stat;
   /** Present if the watch has the option `data`. */
   readonly data?: Uint8Array | null;
+  /** See {@link ChangeEvent.text}. */
+  text(): string;
 }
 
 /**
@@ -144,7 +152,7 @@ export type WatchStep =
  * closing its session or client. In every other case the loop throws, for example `SESSION_EXPIRED`
  * or a server's error. Starting a watch on a closed client throws `CLIENT_CLOSED`.
  */
-export interface Watch extends AsyncIterable<WatchEvent> {
+export interface Watch extends AsyncIterable<WatchEvent>, Disposable {
   /**
    * All changes up to this zxid have been delivered to the consumer; initially 0n. Pass it as
    * `from` to resume from this position later.

@@ -211,7 +211,7 @@ export function waitTimeout(message: string, path?: string): DOMException {
 
 /** Replaces an error's stack by the callers of `below`, where the engine can do so. @internal */
 export function recaptureStack(error: unknown, below: () => unknown): void {
-  if (isZklError(error) || error instanceof Error)
+  if (error instanceof Error || isZklError(error))
     (Error as Partial<ErrorConstructor>).captureStackTrace?.(error, below);
 }
 

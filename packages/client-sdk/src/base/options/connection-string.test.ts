@@ -143,6 +143,7 @@ describe('options', () => {
     [null, 'needs a connection string or options'],
     [{}, 'not a valid array of endpoints'],
     [{ endpoints: [] }, 'not a valid array of endpoints'],
+    [{ endpoints: 'h:1?timeoutMs=0' }, 'timeoutMs'],
     [{ endpoints: Array.from({ length: 65 }, (_, i) => `h:${i + 1}`) }, 'not a valid array of endpoints'],
     [{ endpoints: [5] }, 'is not an endpoint'],
     [{ endpoints: [''] }, 'names no server'],

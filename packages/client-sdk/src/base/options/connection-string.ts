@@ -83,6 +83,18 @@ export function parseConnectionString(text: string): Record<string, unknown> {
   };
 }
 
+/** Adds options to those of a connection string. Options that are set take precedence. */
+export function overrideOptions(parsed: object, options: object): object {
+  return { ...parsed, ...Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) };
+}
+
+/** Parses a connection string that is the argument of `createClient`, or its `endpoints`. */
+export function expandString(input: unknown, parse: (text: string) => object): unknown {
+  if (typeof input === 'string') return parse(input);
+  const { endpoints, ...others } = Object(input) as { readonly endpoints?: unknown };
+  return typeof endpoints === 'string' ? overrideOptions(parse(endpoints), others) : input;
+}
+
 /** Parses the servers, and the chroot that follows the last one or every one. */
 function parseServers(text: string): { readonly endpoints: readonly string[]; readonly root: string } {
   const slash = text.indexOf('/');

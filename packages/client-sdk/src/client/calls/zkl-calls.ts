@@ -9,7 +9,7 @@ import { toCodec, type Codec, type StandardSchema } from '../typed-znode/codec.t
 import { TypedNode } from '../typed-znode/typed-node.ts';
 import { requirePath } from '../../base/options/path.ts';
 import { openMirror } from '../watch/mirror.ts';
-import type { Mirror, MirrorOptions } from '../../base/api/mirror.ts';
+import type { Mirror, MirrorNode, MirrorOptions } from '../../base/api/mirror.ts';
 import type { Watch, WatchOptions } from '../../base/api/watch.ts';
 import { ZklWatch } from '../watch/zkl-watch.ts';
 import { promiseTry } from '../../base/promises/promise-try.ts';
@@ -251,10 +251,10 @@ export abstract class ZklCalls implements Calls {
     return new ZklWatch(this.caller, path, options);
   }
 
-  mirror(path: string, options: MirrorOptions = {}, extra?: unknown): Promise<Mirror> {
+  mirror<Node extends MirrorNode>(path: string, options: MirrorOptions = {}, extra?: unknown): Promise<Mirror<Node>> {
     return (
       refuseArguments('mirror(path, options)', options, extra) ??
-      promiseTry(() => openMirror(this.caller, path, options))
+      promiseTry(() => openMirror(this.caller, path, options) as Promise<Mirror<Node>>)
     );
   }
 

@@ -20,7 +20,7 @@ function start(decode = (data: Uint8Array | null) => convert('/n', 'no value', (
   let zxid = 0n;
   const push = (type: 'set' | 'created' | 'deleted', data?: string): void => {
     zxid += 1n;
-    const event: ChangeEvent = { type, path: '/n', zxid, ...(data !== undefined && { data: bytes(data) }) };
+    const event = { type, path: '/n', zxid, ...(data !== undefined && { data: bytes(data) }) } as ChangeEvent;
     buffer.push({ kind: 'events', zxid, events: [event] });
   };
   return { state, buffer, push, typed: new TypedWatch(watch, decode) };

@@ -3,9 +3,11 @@ import type { Caller } from '../../engine/caller.ts';
 import { decodeText } from '../../engine/codec/znode-data.ts';
 import { onlyKnown } from '../../base/options/validate.ts';
 import { joinSignals, type JoinedSignal } from '../../base/signals/join-signals.ts';
-import type { Stat } from '../../base/api/results.ts';
+import { onAbort } from '../../base/signals/on-abort.ts';
 import type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from '../../base/api/mirror.ts';
-import type { ChangeEvent, WatchStep } from '../../base/api/watch.ts';
+import type { ChangeEvent, SnapshotNode, WatchStep } from '../../base/api/watch.ts';
+import { toCodec, type Codec } from '../typed-znode/codec.ts';
+import { decodeStep, type Decoded } from './mirror-values.ts';
 import { ZklWatch } from './zkl-watch.ts';
 import { isZklError } from '../../base/api/zkl-error.ts';
 import type { Diagnostics } from '../../engine/shared/background-diagnostics.ts';
@@ -14,8 +16,9 @@ import { outsideTasks } from '../../engine/work/async-task-context.ts';
 
 /** {@link Calls.mirror} */
 export async function openMirror(caller: Caller, path: string, options: MirrorOptions): Promise<Mirror> {
-  onlyKnown('mirror', options, ['signal']);
-  const mirror = new WatchedMirror(caller, path, options);
+  onlyKnown('mirror', options, ['signal', 'schema']);
+  const { schema } = options as { readonly schema?: Codec<unknown> };
+  const mirror = new WatchedMirror(caller, path, options.signal, schema === undefined ? undefined : toCodec(schema));
   try {
     await mirror.standing;
     await mirror.reached(0n);
@@ -48,14 +51,14 @@ class WatchedMirror implements Mirror {
   readonly standing: Promise<unknown>;
   #zxid: bigint | undefined;
 
-  constructor(caller: Caller, path: string, given: MirrorOptions) {
+  constructor(caller: Caller, path: string, signal: AbortSignal | undefined, codec: Codec<unknown> | undefined) {
     this.path = path;
     this.#diagnostics = caller.clusterAccess.options.diagnostics;
     this.#listeners = new Listeners(this.#diagnostics, 'onChange', path);
-    this.#ending = joinSignals([given.signal, this.#closing.signal]);
+    this.#ending = joinSignals([signal, this.#closing.signal]);
     const options = { scope: 'subtree', snapshot: true, data: true, stat: true, signal: this.#ending.signal } as const;
-    const watch = (this.#watch = new ZklWatch(caller, path, { ...given, ...options }));
-    this.#following = outsideTasks(() => this.#follow(watch));
+    const watch = (this.#watch = new ZklWatch(caller, path, options));
+    this.#following = outsideTasks(() => this.#follow(watch, codec));
     this.standing = watch.ready();
   }
 
@@ -108,9 +111,14 @@ class WatchedMirror implements Mirror {
     await this.close();
   }
 
-  async #follow(watch: ZklWatch): Promise<void> {
+  async #follow(watch: ZklWatch, codec: Codec<unknown> | undefined): Promise<void> {
     try {
-      for await (const step of watch.steps()) this.#apply(step);
+      for await (const step of watch.steps()) {
+        // Decode first, so that the changes of a step still appear together.
+        const values = codec && (await this.#unlessEnding(decodeStep(step, this, codec, this.#diagnostics)));
+        if (codec !== undefined && values === undefined) break;
+        this.#apply(step, values);
+      }
       this.#end(watch.endedBy);
     } catch (error) {
       this.#end(error);
@@ -124,6 +132,13 @@ class WatchedMirror implements Mirror {
     }
   }
 
+  /** An asynchronous schema must not delay `close`. */
+  #unlessEnding<T>(work: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      void work.then(resolve, reject).finally(onAbort(this.#ending.signal, () => resolve(undefined)));
+    });
+  }
+
   #end(error: unknown): void {
     this.#ending.release();
     this.#ended.abort(error);
@@ -131,14 +146,14 @@ class WatchedMirror implements Mirror {
     this.#waiting.clear();
   }
 
-  #apply(step: WatchStep): void {
+  #apply(step: WatchStep, values: ReadonlyMap<object, Decoded> | undefined): void {
     let paths: readonly string[] = [];
-    if (step.kind === 'events') paths = step.events.map((event) => this.#change(event));
+    if (step.kind === 'events') paths = step.events.map((event) => this.#change(event, values?.get(event)));
     else if (step.kind === 'reset') {
       const before = new Map(this.#nodes);
       this.#nodes.clear();
       this.#childrenOf.clear();
-      for (const { path, data = null, stat } of step.reset.nodes) this.#put(path, data, stat);
+      for (const node of step.reset.nodes) this.#put(node, values?.get(node));
       const all = new Set([...before.keys(), ...this.#nodes.keys()]);
       // Znodes from a different cluster UUID may have the same mzxid by chance.
       const isOfOther = step.reset.reason === 'otherHistory';
@@ -165,8 +180,9 @@ class WatchedMirror implements Mirror {
     }
   }
 
-  #change({ type, path, data = null, stat }: ChangeEvent): string {
-    if (type !== 'deleted') this.#put(path, data, stat!);
+  #change(event: ChangeEvent, decoded: Decoded | undefined): string {
+    const { type, path } = event;
+    if (type !== 'deleted') this.#put(event as SnapshotNode, decoded);
     else if (this.#nodes.delete(path)) {
       const { parent, name } = split(path);
       const names = this.#childrenOf.get(parent);
@@ -176,8 +192,8 @@ class WatchedMirror implements Mirror {
     return path;
   }
 
-  #put(path: string, data: Uint8Array | null, stat: Stat): void {
-    this.#nodes.set(path, { path, data, stat, text: () => decodeText(data) });
+  #put({ path, data = null, stat }: SnapshotNode, decoded: Decoded | undefined): void {
+    this.#nodes.set(path, { path, data, stat, text: () => decodeText(data), ...decoded });
     if (path === this.path || path === '/') return;
     const { parent, name } = split(path);
     const names = this.#childrenOf.get(parent);

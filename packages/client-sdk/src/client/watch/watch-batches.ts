@@ -7,7 +7,8 @@ import {
   type WatchEvent as ProtoEvent,
 } from '@zkl/protocol/lean';
 import type { ChangeType } from '@zkl/wire';
-import { ownBytes } from '../../engine/codec/znode-data.ts';
+import { badArguments } from '../../base/options/validate.ts';
+import { decodeText, ownBytes } from '../../engine/codec/znode-data.ts';
 import { toStat } from '../../engine/codec/results.ts';
 import { toWireStat } from '../../engine/codec/wire-stat.ts';
 import type { SharedBatch } from '../../engine/stream/watches/shared-batch.ts';
@@ -32,6 +33,25 @@ const REASONS = new Map<ResetReason, ResetEvent['reason']>([
   [ResetReason.REQUESTED, 'requested'],
   [ResetReason.TOO_SLOW, 'tooSlow'],
 ]);
+
+/**
+ * Events stay plain data that can be compared and cloned, so `text` is neither enumerable nor
+ * inherited. A shared accessor takes no memory in the event, and allows `const { text } = event`.
+ */
+const TEXT: PropertyDescriptor & ThisType<ChangeEvent> = {
+  configurable: true,
+  get() {
+    return (): string => {
+      if (this.data !== undefined || this.type === 'deleted') return decodeText(this.data ?? null);
+      throw badArguments('The event has no data for text()', 'Watch with { data: true }', this.path);
+    };
+  },
+  set(value: unknown) {
+    Object.defineProperty(this, 'text', { value, writable: true, enumerable: true });
+  },
+};
+
+const withText = <T>(fields: T) => Object.defineProperty(fields, 'text', TEXT) as T & { text(): string };
 
 /**
  * Converts incoming batches into steps. It drops duplicates, and assembles snapshots from their
@@ -73,7 +93,7 @@ export class WatchBatches {
     if (nodes === undefined) return undefined;
     for (const { path, stat, data } of part.nodes) {
       const node = { path: this.#unrooted(path), stat: this.#stat(stat) };
-      nodes.push(this.#carried.data ? { ...node, data: ownBytes(data) } : node);
+      nodes.push(withText(this.#carried.data ? { ...node, data: ownBytes(data) } : node));
     }
     if (!part.last) return undefined;
     this.#parts = undefined;
@@ -84,14 +104,14 @@ export class WatchBatches {
   #event(event: ProtoEvent, zxid: bigint): ChangeEvent {
     const { data, stat, previousData } = this.#carried;
     const type = TYPES.get(event.type) ?? 'set';
-    return {
+    return withText({
       type,
       path: this.#unrooted(event.path),
       zxid,
       ...(stat && { stat: this.#stat(event.stat) }),
       ...(data && type !== 'deleted' && { data: ownBytes(event.data) }),
       ...(previousData && type !== 'created' && { previousData: ownBytes(event.previousData) }),
-    };
+    });
   }
 
   #stat(stat: ProtoStat | undefined) {

@@ -4,7 +4,7 @@ import { StepBuffer } from './step-buffer.ts';
 import type { ChangeEvent, WatchEvent, WatchStep } from '../../base/api/watch.ts';
 
 function step(zxid: number, ...paths: string[]): WatchStep {
-  const events = paths.map((path): ChangeEvent => ({ type: 'set', path, zxid: BigInt(zxid) }));
+  const events = paths.map((path) => ({ type: 'set', path, zxid: BigInt(zxid) }) as ChangeEvent);
   return { kind: 'events', zxid: BigInt(zxid), events };
 }
 

@@ -8,6 +8,7 @@
 
 import { REPORT_GAPS_INTERVAL_MS, type ChangeType, type WatchOptions as WireOptions } from '@zkl/wire';
 import { promiseTry } from '../../base/promises/promise-try.ts';
+import { dispose } from '../../base/signals/join-signals.ts';
 import type { Caller } from '../../engine/caller.ts';
 import { deadlineError, attemptsOfRead } from '../../transport/errors/call-failure.ts';
 import { toZxid } from '../../base/zxid.ts';
@@ -164,6 +165,10 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
 
   close(): void {
     this.#end(undefined);
+  }
+
+  [dispose](): void {
+    this.close();
   }
 
   /** Why the watch has ended; undefined while it is active. */

@@ -9,7 +9,7 @@ import { TokenSource } from '../../transport/credentials/token-source.ts';
 import type { ClientObserver } from './client-observer.ts';
 import { CLIENT_BOUNDS, type ClientBounds } from '../../base/options/client-bounds.ts';
 import type { ClientOptions } from '../../base/api/client-options.ts';
-import { parseConnectionString, QUERY_NAMES } from '../../base/options/connection-string.ts';
+import { expandString, parseConnectionString, QUERY_NAMES } from '../../base/options/connection-string.ts';
 import { requirePath } from '../../base/options/path.ts';
 import { badArguments, flag, onlyKnown, describeValue, integerOption } from '../../base/options/validate.ts';
 import { Diagnostics, type DefaultWarning } from './background-diagnostics.ts';
@@ -86,7 +86,7 @@ export interface ClientSurroundings {
  * @throws {@link BadArgumentsError}
  */
 export function resolveOptions(input: unknown, surroundings: ClientSurroundings): ResolvedOptions {
-  const given = typeof input === 'string' ? parseConnectionString(input) : input;
+  const given = expandString(input, parseConnectionString);
   if (typeof given !== 'object' || given === null) {
     throw badArguments('createClient needs a connection string or options', "Example: 'zkl://127.0.0.1:7001'");
   }

@@ -1,3 +1,4 @@
+import { isError } from '@zkl/wire/internal';
 import { failSpan, quietly, type Reply, type TelemetrySpan, type Zxid } from '@zkl/wire';
 import { isZklError } from '../../base/api/zkl-error.ts';
 import { toBigint } from '../../base/zxid.ts';
@@ -71,5 +72,5 @@ export class Observation implements ObservedOperation, Ended {
 /** A lock wait can fail with a signal's reason, which may be any value. */
 function codeOf(error: unknown): string {
   if (isZklError(error)) return error.code;
-  return error instanceof Error && error.name === 'TimeoutError' ? 'TIMEOUT' : 'ABORTED';
+  return isError(error) && error.name === 'TimeoutError' ? 'TIMEOUT' : 'ABORTED';
 }

@@ -1,3 +1,4 @@
+import { isError } from '@zkl/wire/internal';
 import { checkCallOptions } from '../../base/options/call-arguments.ts';
 import { isZklError, recaptureStack, waitTimeout } from '../../base/api/zkl-error.ts';
 import { badArguments, describeValue } from '../../base/options/validate.ts';
@@ -75,7 +76,7 @@ export function waitLimitOf(
   const joined = new JoinedSignal([signal, wait.signal], timeoutMs, () => {
     // A request that is merely on its way when a short wait ends is not the cluster's fault.
     const cause = internalsOf(via).stalledBy(Math.min(500, Math.max(100, timeoutMs / 2)));
-    const why = cause instanceof Error ? `, because the cluster did not serve the request. ${cause.message}` : '';
+    const why = isError(cause) ? `, because the cluster did not serve the request. ${cause.message}` : '';
     timeout = waitTimeout(`Timed out after ${timeoutMs} ms while waiting for ${path}${why}`, path);
     return cause === undefined ? timeout : Object.assign(timeout, { cause });
   });

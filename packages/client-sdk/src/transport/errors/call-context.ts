@@ -1,3 +1,4 @@
+import { isError } from '@zkl/wire/internal';
 import { onAbort } from '../../base/signals/on-abort.ts';
 
 /** Why a wait ended without a result. */
@@ -84,7 +85,7 @@ export class CallContext {
       } catch (error) {
         clearTimeout(timer);
         this.#onInterrupt = undefined;
-        reject(error instanceof Error ? error : new Error(String(error)));
+        reject(isError(error) ? error : new Error(String(error)));
       }
     });
   }

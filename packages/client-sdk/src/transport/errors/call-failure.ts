@@ -4,6 +4,7 @@
  * The message names the last failure and what to do about it.
  */
 
+import { isError } from '@zkl/wire/internal';
 import type { Failed, Garbled, Refusal } from '../channel/channel.ts';
 import { refusalText } from './refusal-text.ts';
 import { makeError, type ZklError } from '../../base/api/zkl-error.ts';
@@ -181,7 +182,7 @@ export function failureError(call: CallAttempts, failure: Failure, address: stri
 
 function connectionLossError(call: CallAttempts, failure: Failure & { kind: 'lost' }, what: string): ZklError {
   const { cause } = failure;
-  const why = cause instanceof Error && cause.message !== '' ? ` (${cause.message})` : '';
+  const why = isError(cause) && cause.message !== '' ? ` (${cause.message})` : '';
   return makeError({
     code: 'CONNECTION_LOSS',
     message: `${what}: ${lowerFirst(failure.reason)}${why}`,

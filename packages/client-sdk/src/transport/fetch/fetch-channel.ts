@@ -6,6 +6,7 @@ import {
   type DescMethodServerStreaming,
   type MessageShape,
 } from '@bufbuild/protobuf';
+import { isError } from '@zkl/wire/internal';
 import { ClusterService } from '@zkl/protocol/lean';
 import { FRAME_HEAD_BYTES, FrameCutter, writeFrameHead } from '@zkl/wire';
 import type {
@@ -165,7 +166,7 @@ class FetchChannel implements Channel {
       if (this.#controllers.delete(controller)) onResult(result);
     };
     run(controller, settle).then(settle, (cause: unknown) => {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = isError(cause) ? cause.message : String(cause);
       settle(cause instanceof ReplyTooLarge ? garbled(reason, cause) : lost(reason, cause));
     });
     return () => {

@@ -68,7 +68,7 @@ function attempt(dial: () => Duplex): Duplex {
     return dial();
   } catch (thrown) {
     const broken = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
-    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+    const error = Error.isError(thrown) ? thrown : new Error(String(thrown));
     process.nextTick(() => broken.destroy(error));
     return broken;
   }

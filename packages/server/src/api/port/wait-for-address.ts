@@ -34,5 +34,5 @@ export async function waitForAddress<T>(
 }
 
 function systemCodeOf({ cause }: PortError): unknown {
-  return cause instanceof Error && 'code' in cause ? cause.code : undefined;
+  return Error.isError(cause) && 'code' in cause ? cause.code : undefined;
 }

@@ -173,7 +173,7 @@ function tooManyElements(): ConnectError {
 
 function malformed(error: unknown): ConnectError {
   return new ConnectError(
-    `parse binary: ${error instanceof Error ? error.message : String(error)}`,
+    `parse binary: ${Error.isError(error) ? error.message : String(error)}`,
     Code.InvalidArgument,
   );
 }

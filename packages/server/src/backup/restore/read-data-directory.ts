@@ -80,7 +80,7 @@ async function withFolder<T>(path: string, read: (directory: StoppedFolder) => P
     return await read(await readStoppedFolder(path));
   } catch (error) {
     if (error instanceof SnapshotDamagedError) throw new BackupError('BACKUP_DAMAGED', `${path}: ${error.message}`);
-    if (error instanceof Error && 'syscall' in error) return unreadable(path)(error as NodeJS.ErrnoException);
+    if (Error.isError(error) && 'syscall' in error) return unreadable(path)(error as NodeJS.ErrnoException);
     if (!(error instanceof ServerError || error instanceof LogStoreError)) throw error;
     const message = error.message.replaceAll('--until', '--at');
     throw error.code === 'DAMAGE' ? new BackupError('BACKUP_DAMAGED', message) : unusable(message);

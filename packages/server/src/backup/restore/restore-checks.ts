@@ -183,7 +183,7 @@ export function restoreError(cause: unknown, outcome: string): ServerError {
 
 /** The code and the message with which a restore reports a failure. */
 export function reasonOf(error: unknown): Pick<ServerError, 'code' | 'message'> {
-  if (!(error instanceof Error)) return toServerError(error);
+  if (!Error.isError(error)) return toServerError(error);
   const { code = '', syscall, message } = error as NodeJS.ErrnoException;
   if (error instanceof BackupError) return { code: code === 'BACKUP_DAMAGED' ? 'DAMAGE' : 'CONFIGURATION', message };
   if (error instanceof SnapshotDamagedError && !(error instanceof OtherLimitsError)) {

@@ -16,5 +16,5 @@ export const LOADING: Failure = rejected('NOT_SYNCED', {
 
 /** Whether a read has thrown because its znodes were discarded for the load of a snapshot. */
 export function isDiscardedRead(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ZNODES_DISCARDED';
+  return Error.isError(error) && 'code' in error && error.code === 'ZNODES_DISCARDED';
 }

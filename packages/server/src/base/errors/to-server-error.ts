@@ -29,7 +29,7 @@ export function toServerError(error: unknown): ServerError {
   if (error instanceof OtherLimitsError)
     return new ServerError('CONFIGURATION', limitsProblem(error), { cause: error });
   if (error instanceof CommittedLost) return new ServerError('CONFIGURATION', lossProblem(error), { cause: error });
-  const message = error instanceof Error ? error.message : String(error);
+  const message = Error.isError(error) ? error.message : String(error);
   if (isOutOfDescriptors(error instanceof PortError ? error.cause : error))
     return new ServerError('TOO_MANY_OPEN_FILES', `${message}: ${DESCRIPTOR_ADVICE}`, { cause: error });
   return new ServerError(codeOf(error), message, { cause: error });
@@ -62,7 +62,7 @@ function lossProblem({ kept, committed }: CommittedLost): string {
  * ServerErrors, so the file must be in the data directory.
  */
 function isDeniedFile(error: unknown): boolean {
-  return error instanceof Error && 'path' in error && 'code' in error && error.code === 'EACCES';
+  return Error.isError(error) && 'path' in error && 'code' in error && error.code === 'EACCES';
 }
 
 function codeOf(error: unknown): ServerErrorCode {

@@ -72,6 +72,6 @@ function checkSize(bytes: number): void {
 function unreadable(option: string, file: string, cause: unknown): ServerError {
   const mistake = pathHint(file);
   if (mistake !== undefined) return new ServerError('CONFIGURATION', `${option} cannot be read: ${mistake}`);
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = Error.isError(cause) ? cause.message : String(cause);
   return new ServerError('CONFIGURATION', `${option}: ${file} cannot be read: ${message}`, { cause });
 }

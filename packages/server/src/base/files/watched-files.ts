@@ -131,7 +131,7 @@ export class WatchedFiles {
       entry.failure = undefined;
       this.#logger.info({ event: 'reloaded', what }, `${what}: reloaded the files, and their content is in effect`);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = Error.isError(error) ? error.message : String(error);
       if (reason === entry.failure || !this.#entries.has(entry)) return;
       entry.failure = reason;
       this.#logger.error(
@@ -162,7 +162,7 @@ function parseAtStart<Value>(parse: () => Value): Value {
   try {
     return parse();
   } catch (cause) {
-    if (cause instanceof ServerError || !(cause instanceof Error)) throw cause;
+    if (cause instanceof ServerError || !Error.isError(cause)) throw cause;
     throw new ServerError('CONFIGURATION', cause.message, { cause });
   }
 }

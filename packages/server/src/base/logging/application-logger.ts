@@ -18,7 +18,7 @@ export function adaptLogger(given: ApplicationLogger): Logger {
   const onFailure = (error: unknown, message: string): void => {
     if (hasWarned) return;
     hasWarned = true;
-    const detail = error instanceof Error ? error.message : undefined;
+    const detail = Error.isError(error) ? error.message : undefined;
     process.emitWarning(`The logger failed to write: ${message}`, {
       type: 'ZklWarning',
       code: 'ZKL_LOGGER_FAILED',

@@ -47,7 +47,7 @@ export async function receiveSnapshot(
     return undefined;
   } catch (error) {
     const cause = frames.error ?? error;
-    const refused = new PeerError('SNAPSHOT_REFUSED', cause instanceof Error ? cause.message : String(cause), {
+    const refused = new PeerError('SNAPSHOT_REFUSED', Error.isError(cause) ? cause.message : String(cause), {
       cause,
     });
     const failure = cause instanceof PeerError ? cause : refused;

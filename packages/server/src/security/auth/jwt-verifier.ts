@@ -1,4 +1,5 @@
 import type * as Jose from 'jose';
+import { importEsModule } from '../../base/process/import-es-module.ts';
 import { FairQueue } from './fair-queue.ts';
 import { ALGORITHMS, type SigningKey } from './key-set.ts';
 import type { PresentedToken } from './bearer-tokens.ts';
@@ -23,7 +24,7 @@ const CLAIM_CHARS_MAX = 256;
 const CLAIMS_MISSING = 'A JWT must have a subject (sub) and an expiration time (exp).';
 
 /** Imported on demand, because most servers do not use JWTs. */
-export const importJose = (): Promise<typeof Jose> => import('jose');
+export const importJose = (): Promise<typeof Jose> => importEsModule(() => import('jose'), 'jose');
 
 /** Verifies JSON Web Tokens, and caches the valid ones. */
 export class JwtVerifier {

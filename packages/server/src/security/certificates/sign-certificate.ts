@@ -1,5 +1,6 @@
 import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
 import type * as X509 from '@peculiar/x509';
+import { importEsModule } from '../../base/process/import-es-module.ts';
 import type { AltName } from './alt-names.ts';
 import { KEY_USAGES } from './certificate-info.ts';
 
@@ -32,7 +33,7 @@ export async function signCertificate(subject: Subject, authority?: Pems): Promi
   // Import lazily, because most servers never create a certificate. The X.509 library needs the
   // polyfill loaded first.
   await import('reflect-metadata');
-  const x509 = await import('@peculiar/x509');
+  const x509 = await importEsModule(() => import('@peculiar/x509'), 'reflect-metadata', '@peculiar/x509');
   const keys = await webcrypto.subtle.generateKey(P256, true, ['sign', 'verify']);
   const issuer = authority && new x509.X509Certificate(authority.cert);
   const name = new x509.Name([{ CN: [subject.commonName.slice(0, COMMON_NAME_LENGTH_MAX)] }]);
@@ -40,8 +41,9 @@ export async function signCertificate(subject: Subject, authority?: Pems): Promi
   const certificate = await x509.X509CertificateGenerator.create({
     subject: name,
     issuer: issuer?.subjectName ?? name,
-    notBefore: new Date(Math.min(Date.now(), subject.expiresAtMs) - BACKDATED_MS),
-    notAfter: new Date(Math.min(subject.expiresAtMs, issuer?.notAfter.getTime() ?? Infinity)),
+    // The library also takes milliseconds, but no `Date` of another realm, as under Jest.
+    notBefore: (Math.min(Date.now(), subject.expiresAtMs) - BACKDATED_MS) as unknown as Date,
+    notAfter: Math.min(subject.expiresAtMs, issuer?.notAfter.getTime() ?? Infinity) as unknown as Date,
     publicKey: keys.publicKey,
     signingKey: authority && issuer ? await importKey(authority.key, issuer) : keys.privateKey,
     signingAlgorithm: P256,

@@ -3,7 +3,7 @@ import { captureContext } from '../../../base/runtime/async-context.ts';
 import { ListenerGroup, type GroupListener, type GroupMember } from './listener-group.ts';
 import type { ChangeEvent } from '../../../base/api/watch.ts';
 
-const event = (zxid: bigint): ChangeEvent => ({ type: 'set', path: '/a', zxid });
+const event = (zxid: bigint) => ({ type: 'set', path: '/a', zxid }) as ChangeEvent;
 
 /** What befalls the watches of a run, one line each. */
 class Watches {
