@@ -34,15 +34,8 @@ import { hasForeignRecord } from './log/record.ts';
 import { DamageMarker } from './directory/damage-marker.ts';
 import { BlockCache } from './log/block-cache.ts';
 import { EpochMarks } from './log/epoch-leader-tracker.ts';
-import {
-  directoryLost,
-  diskError,
-  invariant,
-  isDiskFull,
-  isStoreFailure,
-  LogStoreError,
-  refuse,
-} from './base/errors.ts';
+import { refuse } from './base/argument-error.ts';
+import { directoryLost, diskError, invariant, isDiskFull, isStoreFailure, LogStoreError } from './base/errors.ts';
 import { DirectoryFormat } from './directory/directory-format.ts';
 import { FORMAT_OF_MEMBERS } from './base/format.ts';
 import { HardStateFile } from './directory/hard-state-file.ts';

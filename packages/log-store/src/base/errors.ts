@@ -1,5 +1,3 @@
-import { ARGUMENT_REFUSED } from '@zkl/consensus/internal';
-
 /** The category of an error, which determines the server's exit code. */
 export type LogStoreErrorKind = 'configuration' | 'disk' | 'damage' | 'input' | 'resources';
 
@@ -79,15 +77,6 @@ export class LogStoreError extends Error {
     const codes = { configuration: 2, disk: 3, damage: 4, input: 1, resources: 1 } as const;
     return codes[this.kind];
   }
-}
-
-export function argumentError(fault: string): LogStoreError {
-  return new LogStoreError('ARGUMENT_INVALID', `${ARGUMENT_REFUSED}: ${fault}.`);
-}
-
-/** @throws LogStoreError ARGUMENT_INVALID if there is a fault. */
-export function refuse(fault: string | undefined): void {
-  if (fault !== undefined) throw argumentError(fault);
 }
 
 /** Returns the system error code, such as ENOENT, ENOSPC or EIO, if the error has one. */

@@ -1,5 +1,5 @@
 import { integerFault } from '@zkl/consensus/internal';
-import { refuse } from '../base/errors.ts';
+import { refuse } from '../base/argument-error.ts';
 import type { Disk } from '../disk/disk.ts';
 import { FORMAT_MAX, FORMAT_VERSION } from '../base/format.ts';
 import { readFormat, writeFormat } from './identity.ts';

@@ -2,7 +2,8 @@ import type { ServerId } from '@zkl/consensus';
 import { integerFault } from '@zkl/consensus/internal';
 import { checksum } from '../base/bytes.ts';
 import { writeAtomically, readTextFile, type Disk } from '../disk/disk.ts';
-import { LogStoreError, refuse } from '../base/errors.ts';
+import { refuse } from '../base/argument-error.ts';
+import { LogStoreError } from '../base/errors.ts';
 import { FORMAT_MAX, FORMAT_VERSION, META_FILE } from '../base/format.ts';
 
 /** The cluster and the server that a data directory belongs to. They never change. */

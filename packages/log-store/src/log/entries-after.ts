@@ -1,5 +1,5 @@
 import { type Block, compareZxid, endOf, formatZxid, type LogStore, splitOperations, type Zxid } from '@zkl/consensus';
-import { argumentError } from '../base/errors.ts';
+import { argumentError } from '../base/argument-error.ts';
 
 const READ_BYTES = 1024 * 1024;
 

@@ -1,6 +1,7 @@
 import { type Block, COUNTER_MAX, endOf, joinOperations, type Zxid } from '@zkl/consensus';
 import { bytesFault, integerFault, PAYLOAD_BYTES_MAX } from '@zkl/consensus/internal';
-import { LogStoreError, refuse } from '../base/errors.ts';
+import { refuse } from '../base/argument-error.ts';
+import { LogStoreError } from '../base/errors.ts';
 
 const WAITING_MAX = 65_536;
 
