@@ -6,8 +6,9 @@ import { Cleanup } from '../support/cleanup.ts';
 import { NODE_ARGS } from '../support/server-process.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
 import { Clients } from './clients.ts';
+import { RELEASE_OF_LEVEL_7, startAtLevel7 } from './level-7.ts';
 import { BuiltRelease, thisRelease } from './programs.ts';
-import { hasEqualStates, startRelease, type ServerProgram } from './release-servers.ts';
+import { hasEqualStates, type ServerProgram } from './release-servers.ts';
 import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
 import { changeServer } from './trial.ts';
 
@@ -40,14 +41,14 @@ class Heartbeat {
   }
 }
 
-it.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(
+it.skipIf(!isInHistory(RELEASE_OF_LEVEL_7.commit))(
   'a cluster is upgraded, rolled back and raised to feature level 8 under the load of clients of both releases',
   async () => {
     await using cleanup = new Cleanup();
     const built = await BuiltRelease.build(PREVIOUS_RELEASE);
     cleanup.add(() => built.remove());
     const [old, current] = [built.server, thisRelease(NODE_ARGS[0]!)];
-    const cluster = await startRelease(cleanup, old, ['--timing-empty-container-ms', '0']);
+    const cluster = await startAtLevel7(cleanup, old, ['--timing-empty-container-ms', '0']);
     const options = { endpoints: cluster.endpoints, timeoutMs: PATIENCE_MS, logger: false } as const;
     const [openOld, openNew] = [() => built.sdk.createClient(options), () => createClient(options)];
     const client = cleanup.use(openNew());
@@ -85,13 +86,13 @@ it.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(
     expect(await client.cluster.level()).toMatchObject({ level: 7, levelMax: 8 });
     await client.cluster.planLevel('now');
     await until('feature level 8', async () => (await client.cluster.level()).level === 8);
-    await until('a heartbeat of the new client', () => beats.get('/new-ttl')!.acknowledged > 0);
+    await until('a heartbeat of each client', () => beats.values().every(({ acknowledged }) => acknowledged > 0));
     // A restarted server replays its log from level 7.
     await rollTo(current);
 
     await Promise.all([...beats.values()].map((beat) => beat.stop()));
     expect(Object.fromEntries([...beats].map(([path, { outcomes }]) => [path, outcomes]))).toEqual({
-      '/old-ttl': ['ok'],
+      '/old-ttl': ['UNIMPLEMENTED rejected', 'ok'],
       '/new-ttl': ['UNIMPLEMENTED rejected', 'ok'],
       '/old-plain': ['ok', 'NODE_EXISTS rejected'],
       '/new-plain': ['ok', 'NODE_EXISTS rejected'],

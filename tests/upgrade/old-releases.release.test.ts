@@ -29,7 +29,7 @@ it.each(OLD_RELEASES.filter(({ commit }) => isInHistory(commit)))(
 );
 
 // One release for each version of the peer protocol, and the last that is refused.
-const REFUSED = OLD_RELEASES.filter(({ name }) => ['0.1', '0.2', '0.3', '0.4', '0.12'].includes(name));
+const REFUSED = OLD_RELEASES.filter(({ name }) => ['0.1', '0.2', '0.3', '0.4', '0.13'].includes(name));
 
 it.each(REFUSED.filter(({ commit }) => isInHistory(commit)))(
   'a server refuses peers of release $name, and says what to do',

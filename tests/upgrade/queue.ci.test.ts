@@ -4,18 +4,19 @@ import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.ts';
 import { NODE_ARGS } from '../support/server-process.ts';
 import { PATIENCE_MS, until } from '../support/until.ts';
+import { RELEASE_OF_LEVEL_7, startAtLevel7 } from './level-7.ts';
 import { BuiltRelease, thisRelease } from './programs.ts';
-import { hasEqualStates, startAs, startRelease, type ServerProgram } from './release-servers.ts';
+import { hasEqualStates, startAs, type ServerProgram } from './release-servers.ts';
 import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
 
-it.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(
+it.skipIf(!isInHistory(RELEASE_OF_LEVEL_7.commit))(
   'enqueue creates its parents throughout an upgrade and a rollback, and in the same write from feature level 8',
   async () => {
     await using cleanup = new Cleanup();
     const built = await BuiltRelease.build(PREVIOUS_RELEASE);
     cleanup.add(() => built.remove());
     const [old, current] = [built.server, thisRelease(NODE_ARGS[0]!)];
-    const cluster = await startRelease(cleanup, old);
+    const cluster = await startAtLevel7(cleanup, old);
     const options = { discover: false, timeoutMs: PATIENCE_MS, logger: false } as const;
     const clients = cluster.endpoints.flatMap((endpoint) =>
       [true, false].map((stream) => cleanup.use(createClient({ ...options, endpoints: [endpoint], stream }))),

@@ -15,12 +15,12 @@ export interface Release {
 }
 
 /** The release from which operators upgrade one server at a time. */
-export const PREVIOUS_RELEASE: Release = { name: '0.13', commit: '0c3991e2' };
+export const PREVIOUS_RELEASE: Release = { name: '0.14', commit: '53d81eec' };
 
 /** The releases before it. Only their stored data must keep working. */
 export const OLD_RELEASES: readonly Release[] = [
   ...['1beb875a', '04a1b83', 'aa637197', 'b5b04ad5', 'eb124dd5', '85bf3789'],
-  ...['3f0b3fee', 'a1207e13', 'cc16e62d', '3f5d72fd', 'eb67f8f6', '88cd2b81'],
+  ...['3f0b3fee', 'a1207e13', 'cc16e62d', '3f5d72fd', 'eb67f8f6', '88cd2b81', '0c3991e2'],
 ].map((commit, at) => ({ name: `0.${at + 1}`, commit }));
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */

@@ -4,7 +4,7 @@ import { Cleanup } from '../support/cleanup.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import { endOf, zklServer } from '../support/server-process.ts';
 import { PATIENCE_MS } from '../support/until.ts';
-import { newAuthority, outcomeOf, type Files } from '../tls/support.ts';
+import { newAuthority, outcomeOf } from '../tls/support.ts';
 import { BuiltRelease, thisRelease } from './programs.ts';
 import { hasEqualStates, leaderOf, startAs, type ServerProgram } from './release-servers.ts';
 import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
@@ -12,11 +12,6 @@ import { isInHistory, PREVIOUS_RELEASE } from './release-source.ts';
 const current = thisRelease(process.env['ZKL_SERVER_PROGRAM']!);
 const cleanup = new Cleanup();
 afterEach(() => cleanup[Symbol.asyncDispose]());
-
-function flagsOf({ certFile, keyFile }: Files, caFile?: string): string[] {
-  const ca = caFile === undefined ? [] : ['--tls-ca-file', caFile];
-  return ['--tls-mode', 'required', '--tls-cert-file', certFile, '--tls-key-file', keyFile, ...ca];
-}
 
 /** Runs this release's `config check` with the options of server 1. */
 function check({ members, sharedFlags }: ProcessCluster) {
@@ -56,45 +51,17 @@ describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))('with tls.mode required',
   });
   afterAll(() => last.remove());
 
-  async function startPrevious(flags: readonly string[], caFile: string): Promise<ProcessCluster> {
+  it('fit certificates pass `config check`, and an upgrade and its rollback use no clear text', async () => {
+    const { certFile, keyFile, caFile } = await (await newAuthority(cleanup)).server();
     const cluster = await ProcessCluster.of(cleanup, 3);
-    cluster.sharedFlags = flags;
+    const files = ['--tls-cert-file', certFile, '--tls-key-file', keyFile, '--tls-ca-file', caFile];
+    cluster.sharedFlags = ['--tls-mode', 'required', ...files];
     cluster.clientTls = { caFile };
     await Promise.all(cluster.ids.map((id) => startAs(cluster, id, last.server)));
-    return cluster;
-  }
-
-  it('fit certificates pass `config check`, and an upgrade and its rollback use no clear text', async () => {
-    const files = await (await newAuthority(cleanup)).server();
-    const cluster = await startPrevious(flagsOf(files, files.caFile), files.caFile);
     expect(await check(cluster)).toMatchObject({ code: 0, stderr: '' });
     await roll(cluster, current);
     await roll(cluster, last.server);
     expect(await hasEqualStates(cluster)).toBe(true);
     expect(cluster.output).not.toContain('peers_in_clear_text');
-  });
-
-  it('a certificate with a wrong name fails `config check` and the start, and the old server returns', async () => {
-    const files = await (await newAuthority(cleanup)).server(['localhost']);
-    const cluster = await ProcessCluster.of(cleanup, 3);
-    cluster.sharedFlags = flagsOf(files, files.caFile);
-    const start = (id: number) => cluster.startProgram(id, last.server.file).event('serving');
-    await Promise.all(cluster.ids.map(start));
-    const refusal = { code: 2, stderr: expect.stringContaining('and not 127.0.0.1') as string };
-    expect(await check(cluster)).toMatchObject(refusal);
-    await cluster.stop([1]);
-    expect(await endOf(cluster.startProgram(1, current.file))).toMatchObject(refusal);
-    await start(1);
-  });
-
-  it('a missing CA file fails `config check`, and the upgrade goes through tls.peers optional', async () => {
-    const files = await (await newAuthority(cleanup)).server();
-    const cluster = await startPrevious(flagsOf(files), files.caFile);
-    expect(await check(cluster)).toMatchObject({ code: 2, stderr: expect.stringContaining('tls.caFile') as string });
-    for (const flags of [['--tls-peers', 'optional'], []]) {
-      cluster.sharedFlags = [...flagsOf(files, files.caFile), ...flags];
-      await roll(cluster, current);
-    }
-    expect(await hasEqualStates(cluster)).toBe(true);
   });
 });

@@ -15,8 +15,8 @@ describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(`three servers of release
     expectRollingUpgrade(last));
 
   it('servers of the previous release refuse a data directory of a later format, and say why', async () => {
-    const { status, output } = await startOnFormat(last, 9);
-    expect(output).toContain('format 9, but this version reads formats up to 8');
+    const { status, output } = await startOnFormat(last, 10);
+    expect(output).toContain('format 10, but this version reads formats up to 9');
     expect(status).toBe(2);
   });
 });

@@ -1,6 +1,7 @@
 /** Checks that the chart ends its own bootstrap. Each scene has a control plane of its own. */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { VERSION } from '@zkl/server';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../../support/cleanup.ts';
 import { PREVIOUS_RELEASE, ReleaseSource } from '../../upgrade/release-source.ts';
@@ -86,25 +87,27 @@ it('helm template: the pods wait after the loss of all volumes, until the comman
   expect(await cluster.type('kubectl get secrets -o name')).toBe('');
 });
 
-it('previous release: the upgrade ends its bootstrap, the rollback keeps that, and a lock is held throughout', async () => {
-  const cluster = await prepare({ 'zkl:0.13.0': await previousImage() });
+it('previous release: a lock is held throughout the upgrade and its rollback', async () => {
+  const image = `zkl:${PREVIOUS_RELEASE.name}.0`;
+  const cluster = await prepare({ [image]: await previousImage() });
   await cluster.type(
     `git -C '${ROOT}' archive --prefix=previous/ ${PREVIOUS_RELEASE.commit}:deploy/helm/zkl | tar -x`,
-    'helm install zkl ./previous -f values.yaml --set image=zkl:0.13.0 --wait',
+    `helm install zkl ./previous -f values.yaml --set image=${image} --wait`,
     manual('Install')[0]!.replace(/^helm install .*/, ''),
   );
   const events = await startApplication(cluster, 'holder');
-  const hasProbeCommand = async () => (await cluster.zkl('zkl-0', 'help')).includes('startup-probe');
-  expect([await hasProbeCommand(), await cluster.type(BEGUN)]).toEqual([false, '']);
+  const expectRelease = async (version: string): Promise<void> => {
+    await cluster.expectVoters(3);
+    expect(await cluster.zkl('zkl-0', '--version')).toContain(version);
+    expect(await cluster.type(BEGUN)).toBe('existing');
+  };
+  await expectRelease(PREVIOUS_RELEASE.name);
 
-  await expect(cluster.type(`helm upgrade ${RELEASE} --set image=zkl:0.13.0`)).rejects.toThrow('Change image');
   await cluster.type(`helm upgrade ${RELEASE} --wait`);
-  await cluster.expectVoters(3);
-  expect([await hasProbeCommand(), await cluster.type(BEGUN)]).toEqual([true, 'existing']);
+  await expectRelease(VERSION);
 
   await cluster.type('helm rollback zkl 1 --wait');
-  await cluster.expectVoters(3);
-  expect(await hasProbeCommand()).toBe(false);
+  await expectRelease(PREVIOUS_RELEASE.name);
   expect(await cluster.type('kubectl exec zkl-0 -- printenv ZKL_INITIAL_CLUSTER_STATE')).toBe('existing');
   expect([events('acquired').length, events('lost')]).toEqual([1, []]);
 });

@@ -64,11 +64,11 @@ function readFields(): Set<string> {
   return read;
 }
 
-/** Clients must send these, because servers of the previous release read them. */
-const FOR_PREVIOUS_RELEASE = ['AttachHello.codes', 'AttachHello.handlesRollback'];
+/** Clients must send these, or servers of 0.13 would silently hide errors and rollbacks. */
+const FOR_OLD_SERVERS = ['AttachHello.codes', 'AttachHello.handlesRollback'];
 
 it('the server reads every field of every request', () => {
   const [fields, read] = [requestFields(), readFields()];
   expect(fields).toContain('CreateRequest.path');
-  expect(fields.filter((field) => !read.has(field))).toEqual(FOR_PREVIOUS_RELEASE);
+  expect(fields.filter((field) => !read.has(field))).toEqual(FOR_OLD_SERVERS);
 });
