@@ -113,16 +113,6 @@ describe.each(['scanned', 'replayed'])('a semaphore that the index has %s', (how
     ]);
   });
 
-  it('is recognized by the empty container of its permits, if its waiters have no data', () => {
-    const { add, brief, feeder } = setUpSemaphore();
-    add(numbered('/s/queue/lock-', 0));
-    feeder.make('/s/permits', 'container');
-    add(numbered('/s/permits/permit-', 0));
-    expect(brief()).toEqual(['/s: permit < permit']);
-    feeder.delete(numbered('/s/permits/permit-', 0));
-    expect(brief()).toEqual(['/s: < permit']);
-  });
-
   it('is listed whole from either of its znodes, as far as the caller may read it', () => {
     const { add, wait, brief } = setUpSemaphore();
     add(numbered('/s/permits/permit-', 0));

@@ -69,7 +69,7 @@ const OVERSIZE_FACTOR = 1.25;
  * idempotent, so the scan need not see one consistent state.
  */
 export class LockIndex {
-  readonly #state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children' | 'expiryOf'>;
+  readonly #state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children'>;
   readonly #history: ChangeHistory;
   readonly #weightMax: number;
   readonly #view = new ChangeView();
@@ -83,7 +83,7 @@ export class LockIndex {
   #scanCursor: number | undefined;
 
   constructor(
-    state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children' | 'expiryOf'>,
+    state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children'>,
     history: ChangeHistory,
     weightMax = WEIGHT_MAX,
   ) {
@@ -119,7 +119,7 @@ export class LockIndex {
     let examined = 0;
     for (let at = start; this.#sorted[at]?.key.startsWith(prefix) === true; at++) {
       const queue = this.#sorted[at]!;
-      const semaphore = semaphoreOf(this.#state, queue, this.#hasPermits);
+      const semaphore = semaphoreOf(queue, this.#hasPermits);
       // A semaphore is listed with its permits. A cursor names its queue if it had none before.
       const isListedWithPermits =
         queue.path === semaphore?.queue &&

@@ -77,21 +77,18 @@ test('`locks` calls a lease a lease, and keeps its fields in JSON', async () => 
   if (held.acquired) await releaseLease(client, held.lease);
 });
 
-test.for([
-  ['with its data', SEMAPHORE_ENTRY_DATA],
-  ['without data, as 0.13 creates it', null],
-] as const)('`locks` shows a semaphore as one thing, with a stopped waiter %s', async ([, data]) => {
-  const path = `/partner-${data?.length ?? 0}`;
+test('`locks` shows a semaphore as one thing, with a stopped waiter', async () => {
+  const path = '/partner';
   await using ann = await open('ann', 120_000);
   await using bob = await open('bob', 120_000);
   const permit = await new Semaphore(ann, path, 1).acquire();
-  await bob.create(`${path}/queue/lock-`, data, { mode: 'ephemeralSequential' });
+  await bob.create(`${path}/queue/lock-`, SEMAPHORE_ENTRY_DATA, { mode: 'ephemeralSequential' });
   const listed = async () => (await run('locks', path, '--json')).json();
   const waiters = [{ mode: 'permit', client: { name: 'bob' } }];
   await expect.poll(listed).toMatchObject([{ path, holders: [{ client: { name: 'ann' } }], waiters }, { locks: 1 }]);
 
   await permit.release();
-  if (data !== null) await ann.delete(`${path}/permits`);
+  await ann.delete(`${path}/permits`);
   expect(await listed()).toMatchObject([{ path, holders: [], holderCount: 0, waiters, waiterCount: 1 }, { locks: 1 }]);
   const { stdout } = await run('locks', path);
   expect(stdout).toMatch(new RegExp(`${path} .* waiter .* permit .* bob `));

@@ -43,23 +43,15 @@ const SEMAPHORE_LAYOUTS: readonly Omit<SemaphorePaths, 'path'>[] = [
  * The semaphore whose permits or waiters these entries are, if any. The name of their parent is not
  * enough, because an application may call a lock `queue` or `locks`.
  */
-export function semaphoreOf(
-  state: Znodes & { expiryOf(path: string): { container: boolean } },
-  entries: LockQueue,
-  hasPermits: (path: string) => boolean,
-): SemaphorePaths | undefined {
+export function semaphoreOf(entries: LockQueue, hasPermits: (path: string) => boolean): SemaphorePaths | undefined {
   const { path } = entries;
   const part = entries.hasPermits ? 'permits' : 'queue';
   const layout = SEMAPHORE_LAYOUTS.find((each) => path.endsWith(each[part]));
   if (layout === undefined) return undefined;
   const base = path.slice(0, path.length - layout[part].length);
   const semaphore = { path: base || '/', permits: base + layout.permits, queue: base + layout.queue };
-  const { permits } = semaphore;
-  if (hasPermits(permits) || layout.queue === KAZOO_QUEUE) return semaphore;
-  if (entries.kinds.includes(PERMIT_WAITER_KIND)) return semaphore;
-  // The waiters of 0.13 have no data, but the container of the permits outlasts the last permit.
-  const isVacant = layout.queue === SDK_QUEUE && statOf(state, permits)?.numChildren === 0;
-  return isVacant && state.expiryOf(permits).container ? semaphore : undefined;
+  const isKnown = layout.queue === KAZOO_QUEUE || entries.kinds.includes(PERMIT_WAITER_KIND);
+  return isKnown || hasPermits(semaphore.permits) ? semaphore : undefined;
 }
 
 /** Whether the listing's filter `contains` selects a lock. It ignores case. */

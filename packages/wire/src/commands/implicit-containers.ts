@@ -3,8 +3,7 @@
  * deletes it like any container, but it becomes persistent once a user writes to it.
  *
  * A transaction marks containers as implicit by the step `exists('/')` directly after their
- * creates. Stored logs and clients of 0.13 use this mark. Below feature level 7, the step is an
- * ordinary one, and so are the containers.
+ * creates. Below feature level 7, the step is an ordinary one, and so are the containers.
  */
 import { KIND_CREATE, KIND_EXISTS, KIND_TRANSACTION, MODE_CONTAINER } from './command-layout.ts';
 import type { CommandReader } from './command-reader.ts';

@@ -48,10 +48,7 @@ export const WITH_DATA = 0x02;
 export const WITH_PREVIOUS_DATA = 0x04;
 export const WITH_SNAPSHOT = 0x08;
 export const HAS_FROM = 0x10;
-/**
- * This progress interval asks for snapshots without znodes. Clients and servers of 0.13 know no
- * flag for that.
- */
+/** This progress interval asks for snapshots without znodes. Released servers know no flag. */
 export const REPORT_GAPS_INTERVAL_MS = 10_001;
 
 export const SCOPE_NODE = 1;

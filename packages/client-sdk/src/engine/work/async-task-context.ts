@@ -50,10 +50,7 @@ interface Tracking {
   readonly running: WeakSet<Task>;
 }
 
-/**
- * The state is global, because a process may load the client in both module formats. A client of
- * release 0.13 in the same process must not share it, because that one disables its storage.
- */
+/** The state is global, because a process may load the client in both module formats. */
 const TRACKING = Symbol.for('zkl.tasks.2');
 const { storage, running } = ((globalThis as { [TRACKING]?: Tracking })[TRACKING] ??= {
   storage: createContextStorage(),

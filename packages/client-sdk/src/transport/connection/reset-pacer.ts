@@ -1,7 +1,6 @@
 /**
  * The burst size and the sustained rate of stream resets. Servers treat a flood of resets as an
- * attack and close the connection. For a server of release 0.13 on Node.js 20, that starts at 33
- * per second.
+ * attack and close the connection. With the defaults of nghttp2, that starts at 33 per second.
  */
 const BURST = 250;
 const PER_SECOND = 30;

@@ -55,8 +55,7 @@ export function admitParents(
  * Returns the bytes to send to the leader for an admitted write, or why it cannot be sent.
  *
  * A server admits writes while it replays its log or has no leader, and its feature level may then
- * be outdated. `admitParents` leaves such a write as it is, and its level is checked here. The
- * leader cannot be relied on for that: one of release 0.13 does not look behind the caller's name.
+ * be outdated. `admitParents` leaves such a write as it is, and its level is checked here.
  */
 export function parentsToSend({ levelGate, limits }: ParentsRules, operation: Uint8Array): Uint8Array | NotSent {
   const tag = tagOf(operation);
@@ -76,8 +75,8 @@ function withRequiredDepth(bytes: Uint8Array, requiredDepth: number): Uint8Array
 /** The write that replaces a command below its feature level, if there is one that fits. */
 function fallbackOf(bytes: Uint8Array, writeBytesMax: number): Uint8Array | undefined {
   const decoded = decodeCommand(bytes);
-  // A transaction would change the result that a retry gets from a server of 0.13. So the client
-  // gets NO_NODE, and creates the containers itself.
+  // The transaction would create persistent parents. So the client gets NO_NODE, and creates the
+  // containers itself.
   if (decoded?.command.kind === 'createWithParents' && decoded.command.containers)
     return encodeCommand({ ...decoded.command, kind: 'create' }, decoded);
   const transaction = decoded && asTransaction(decoded.command as ParentsCommand);

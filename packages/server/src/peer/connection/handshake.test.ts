@@ -83,14 +83,14 @@ describe('the handshake', () => {
     expect(remote.incarnation).toMatch(/^[0-9a-f]{16}$/);
   });
 
-  it.each(['0.13.0', '0.120.0', '1.2.0'])('lets a member of release %s in', async (release) => {
+  it.each(['0.14.0', '0.130.0', '1.2.0'])('lets a member of release %s in', async (release) => {
     expect((await dial(await open(), identity(ofRelease(release)))).remote.id).toBe(1);
   });
 
   it('refuses a server of an old release that it has dialled', async () => {
     const cluster = await TestCluster.open([]);
     clusters.push(cluster);
-    const { transport } = await cluster.add(1, { hooks: ofRelease('0.12.3').hooks });
+    const { transport } = await cluster.add(1, { hooks: ofRelease('0.13.3').hooks });
     cluster.members.set(2, { host: '127.0.0.1', port: 1 });
     await transport.start(new RecordedEvents());
     expect((await refusalOf(dial(cluster, identity()))).message).toMatch(TOO_FAR_APART);
@@ -116,7 +116,7 @@ describe('the handshake', () => {
     ['VERSION_MISMATCH', { versions: { min: 1, max: 1 } }, TOO_FAR_APART],
     ['VERSION_MISMATCH', { versions: { min: 1, max: 3 } }, TOO_FAR_APART],
     ['VERSION_MISMATCH', ofRelease('0.4.0'), TOO_FAR_APART],
-    ['VERSION_MISMATCH', ofRelease('0.12.3'), TOO_FAR_APART],
+    ['VERSION_MISMATCH', ofRelease('0.13.3'), TOO_FAR_APART],
   ];
   it.each(wrong)('refuses with %s, and says why on both sides', async (code, override, text) => {
     const cluster = await open();

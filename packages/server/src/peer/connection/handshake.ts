@@ -28,7 +28,7 @@ export const PEER_PROTOCOL_VERSIONS: VersionRange = { min: 4, max: 5 };
 /** From this version, the accepting side of a connection sends heartbeats out of band. */
 export const OUT_OF_BAND_VERSION = 5;
 
-const OLD_RELEASE = /^0\.(?:\d|1[0-2])\./;
+const OLD_RELEASE = /^0\.(?:\d|1[0-3])\./;
 
 /** The identity and credentials that this server presents in the peer handshake. */
 export interface LocalIdentity extends PeerSecurity {
@@ -235,7 +235,7 @@ function commonVersion(ours: VersionRange, theirs: VersionRange): number {
   throw tooFarApart(`one supports peer protocol ${rangeText(ours)}, the other ${rangeText(theirs)}`);
 }
 
-/** Releases 0.4 to 0.12 offer the same protocol version as 0.13, but lack parts of it. */
+/** Releases 0.4 to 0.13 offer the same protocol version as 0.14, but behave differently. */
 function refusalOfRelease(from: ServerId, { release }: HandshakeInfo): PeerError | undefined {
   // A probe by a restore states no release.
   return OLD_RELEASE.test(release) ? tooFarApart(`${describeServer(from)} runs release ${release}`) : undefined;

@@ -57,7 +57,7 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
     writer.u8(STANDINGS.indexOf(message.standing));
     return;
   }
-  // A `leaving` frame without a successor omits the field, as peers of 0.13 expect.
+  // A `leaving` frame without a successor omits the field.
   const successor = message.kind === 'leaving' ? message.successor : undefined;
   writer.open(FRAME[message.kind], FIELD_BYTES[message.kind] + (successor === undefined ? 0 : 2));
   writer.u53(message.attempt);

@@ -31,7 +31,7 @@ export interface DigestResponse {
   readonly zxid: StatePoint['zxid'];
   /** Undefined if the server has no digest for that zxid. */
   readonly digest: string | undefined;
-  /** Undefined in an `answer`, which release 0.13 also sends after each report. */
+  /** Undefined in an `answer`, which has no digest. */
   readonly isWitness?: boolean;
 }
 
@@ -132,8 +132,8 @@ export class DigestComparator {
   }
 
   /**
-   * Records a follower's digest. An answer that says whether it is from a witness is not replaced
-   * by one that does not, because a follower sends both.
+   * Records a follower's digest. A report is not replaced by a later `answer`, which only says
+   * that the follower no longer has that digest.
    */
   onAnswer(from: ServerId, answer: DigestResponse): void {
     if (this.#point === undefined || compareZxid(answer.zxid, this.#point.zxid) !== 0) return;

@@ -235,8 +235,7 @@ export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
   pendingWriteMs: number;
 
   /**
-   * The option initialClusterState if it is `always`, and otherwise empty. Servers of release 0.13
-   * also report `unanimous`.
+   * The option initialClusterState if it is `always`, and otherwise empty.
    *
    * @generated from field: string unsafe_cluster_state = 4;
    */
