@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { checkOutSamples } from '../previous-tests/checkout.ts';
 import { readIntendedBreaks } from '../previous-tests/intended-breaks.ts';
 import { runTests } from '../previous-tests/run-tests.ts';
+import { runWithoutTsx } from '../previous-tests/run-without-tsx.ts';
 import { findProblems } from '../previous-tests/verdict.ts';
 import { isInHistory, PREVIOUS_RELEASE } from '../release-source.ts';
 
@@ -28,6 +29,7 @@ process.once('SIGINT', () => process.exit(128 + constants.signals.SIGINT));
 chmodSync(directory, 0o755);
 
 const files = checkOutSamples(ROOT, commit, directory);
+runWithoutTsx(directory);
 const outcomes = await runTests(directory, process.argv.slice(2));
 const problems = findProblems(outcomes, breaks, files);
 if (problems.length > 0) {

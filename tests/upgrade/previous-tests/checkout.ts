@@ -1,5 +1,5 @@
 /** Combines the samples of a release, and their tests, with the product of the working tree. */
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { runProgramSync } from '../../../tools/run-program.ts';
 
@@ -34,7 +34,6 @@ export function checkOutSamples(root: string, commit: string, directory: string)
     if (!TEST.test(path) && !FROM_RELEASE.test(path)) cpSync(join(root, path), join(directory, path));
   }
   linkDependencies(join(root, 'node_modules'), join(directory, 'node_modules'));
-  substituteTsx(join(directory, 'node_modules/tsx'));
   return selected;
 }
 
@@ -53,13 +52,8 @@ function linkDependencies(from: string, to: string): void {
     } else if (name === '.package-lock.json') {
       // Without it, an example's `npm run setup` reinstalls the dependencies under the other tests.
       cpSync(join(from, name), join(to, name));
-    } else if (!name.startsWith('.') && name !== 'tsx') {
+    } else if (!name.startsWith('.')) {
       symlinkSync(join(from, name), join(to, name));
     }
   }
-}
-
-function substituteTsx(to: string): void {
-  cpSync(new URL('tsx-substitute.mjs', import.meta.url), join(to, 'index.mjs'));
-  writeFileSync(join(to, 'package.json'), JSON.stringify({ name: 'tsx', exports: './index.mjs' }));
 }
