@@ -26,7 +26,7 @@ export class TreeReader {
     this.#scanner = new PathScanner(seed);
   }
 
-  get(path: string, asView: boolean): NodeAnswer | ReadError {
+  get(path: string, asView = false): NodeAnswer | ReadError {
     const node = this.find(path);
     if (node < 0) return notFound(node, path);
     return { kind: 'node', data: this.#store.data(node, asView), stat: this.#store.stat(node) };
