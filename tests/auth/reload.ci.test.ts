@@ -128,14 +128,16 @@ it('a stream keeps its caller name through a policy reload, so that no write is 
 });
 
 it('a read that has waited is authorized by the policy at the time of its response', async () => {
-  const atLeastZxid = (await guarded.ops.set({ path: '/top/app' })).header!.zxid + 1n;
+  const write = async () => (await guarded.ops.set({ path: '/top/app' })).header!.zxid;
+  // The server's own writes, such as the expiry of an earlier test's session, must not reach it.
+  const atLeastZxid = (await write()) + 50n;
   const request = { path: '/top/app', read: { consistency: Consistency.LOCAL, atLeastZxid } };
   const reads = WAYS.map((way) => codeOf(createClient(ZnodeService, guarded.as('app', way)).get(request)));
   await until('the reads to wait', async () =>
     new RegExp(`zkl_requests_in_flight\\{.*\\} ${WAYS.length}`).test(await guarded.metrics()),
   );
   await guarded.setPolicy(POLICY.replace(APP_GRANT, ''));
-  await guarded.ops.set({ path: '/top/app' });
+  await Promise.all(Array.from({ length: 50 }, write));
   expect(await Promise.all(reads)).toEqual(WAYS.map(() => 'NO_AUTH'));
 });
 

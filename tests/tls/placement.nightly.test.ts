@@ -131,7 +131,7 @@ it('a TLS client with few calls moves to the leader after a call has timed out o
   await elect(1);
   const { client } = clientOf(3);
   const { zxid } = await client.set('/value', 'x');
-  const read = client.get('/value', { consistency: 'local', atLeast: zxid + 1n, timeoutMs: 100 });
+  const read = client.get('/value', { consistency: 'local', atLeast: zxid + 1_000n, timeoutMs: 100 });
   await expect(read).rejects.toMatchObject({ code: 'TIMEOUT' });
   expect(await serverOfWrite(client)).toBe(1);
 });

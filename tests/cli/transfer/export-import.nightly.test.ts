@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { requests } from '@zkl/zookeeper/testing';
 import * as fc from 'fast-check';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { fileWith, startGuarded, tokenOf } from '../../auth/support.ts';
 import { Cleanup } from '../../support/cleanup.ts';
 import { openSession } from '../../zookeeper/harness.ts';
@@ -81,9 +81,9 @@ test('apply makes a random tree equal to a random directory, and a second apply 
       const apply = ['apply', directory, to, '--prune', '--force'];
       expect((await site.run(apply)).code).toBe(0);
       expect(await site.dump(to)).toEqual(await site.dump(await site.tree(contents)));
-      const before = await now();
-      expect((await site.run(apply)).stdout).toMatch(/^no changes/);
-      expect(await now()).toBe(before);
+      const beforeCommit = vi.fn();
+      expect((await site.run(apply, { beforeCommit })).stdout).toMatch(/^no changes/);
+      expect(beforeCommit).not.toHaveBeenCalled();
     }),
     { numRuns: 25 },
   );

@@ -113,6 +113,12 @@ export async function siteAt(cleanup: Cleanup, endpoint: string) {
   return {
     ...{ endpoint, client, directory, dump },
     run: (words: readonly string[], hooks?: Hooks) => runInProcess(endpoint, words, hooks),
+    /** Returns the zxid of the new backup. The server may write by itself before and after it. */
+    async backup(file: string): Promise<string> {
+      const { code, stdout, stderr } = await runInProcess(endpoint, ['backup', 'save', file, '--json']);
+      if (code !== 0) throw new Error(stderr);
+      return (JSON.parse(stdout) as { zxid: string }).zxid;
+    },
     /** Returns a znode path that does not exist yet. */
     newPath: (): string => `/t${++names}`,
     /** Creates a new subtree, and returns its path. Parents must come first. */

@@ -105,8 +105,7 @@ export async function runSeed(site: Site, clients: Clients, seed: number): Promi
   await work(random.below(7));
   const [from, earlier] = [step, await readPlain()];
   const backup = random.below(8) === 0 ? join(site.directory, `${seed}.zklb`) : undefined;
-  const at = await now();
-  if (backup !== undefined) await site.run(['backup', 'save', backup]);
+  const at = await (backup === undefined ? now() : site.backup(backup));
   story.push(backup === undefined ? '--at' : 'backup');
   await work(random.below(7));
   if (backup !== undefined) {

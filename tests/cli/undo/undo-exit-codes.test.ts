@@ -145,9 +145,8 @@ describe('--from', () => {
   test('refuses --to with a backup of another cluster, whose zxids mean other writes', async () => {
     const [other, from] = [await startSite(cleanup), join(site.directory, 'foreign.zklb')];
     const root = await site.tree({ a: 'ours' });
-    const { zxid } = await other.client.put(`${root}/a`, 'theirs');
-    await other.run(['backup', 'save', from]);
-    const words = ['undo', root, '--from', from, '--at', hex(zxid)];
+    await other.client.put(`${root}/a`, 'theirs');
+    const words = ['undo', root, '--from', from, '--at', await other.backup(from)];
     expect(await site.run([...words, '--to', await now()])).toMatchObject(ending(2, 'another cluster'));
     expect(await site.run(words)).toMatchObject({ stderr: expect.stringContaining('another cluster') as unknown });
     expect(await site.dump(root)).toEqual({ '.': null, a: 'theirs' });

@@ -165,7 +165,8 @@ describe('the data of an application', () => {
   test('is named, with the limits that a backup has, until its quota is set again', async () => {
     const root = await site.tree(CONFIG);
     await site.client.setQuota(root, { countHard: 777, bytesSoft: 5_000 });
-    const [from, at] = [await backup(), await now()];
+    const from = join(site.directory, 'quota.zklb');
+    const at = await site.backup(from);
     const undo = (...options: string[]) => site.run(['undo', root, '--at', at, ...options]);
     await site.client.deleteRecursive(root);
     await site.client.put(`${root}/flags`, 'default');
@@ -440,8 +441,8 @@ describe('locks, queues and jobs', () => {
     const root = await short.tree({ ...CONFIG, ...JOB });
     await enqueue(short.client, `${root}/queue`, 'a');
     await fencedSet(short.client, root, 'root', BigInt(await now(short)));
-    const [at, from] = [await now(short), join(short.directory, 'saved.zklb')];
-    await short.run(['backup', 'save', from]);
+    const from = join(short.directory, 'saved.zklb');
+    const at = await short.backup(from);
     const later = BigInt(await now(short));
     await fencedSet(short.client, root, 'later', later);
     await short.client.deleteRecursive(root);
@@ -461,8 +462,7 @@ test('a deleted fenced value does not go back to the backup, although its writes
   const root = await short.tree({ progress: '0' });
   const from = join(short.directory, 'saved.zklb');
   await fencedSet(short.client, `${root}/progress`, '1', BigInt(await now(short)));
-  const at = await now(short);
-  await short.run(['backup', 'save', from]);
+  const at = await short.backup(from);
   await fencedSet(short.client, `${root}/progress`, '2', BigInt(await now(short)));
   await short.tree(numbered(1_000));
   await short.client.deleteRecursive(root);

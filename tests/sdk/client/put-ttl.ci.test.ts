@@ -47,7 +47,7 @@ describe.each<[string, () => Calls | Promise<Calls>, string?]>([
     expect([created, (await calls.exists(parent))?.czxid]).toEqual([true, zxid]);
     expect([await ttlOf(root + path), await ttlOf(root + parent)]).toEqual([LONG.ttlMs, undefined]);
     const renewed = await calls.node(path, jsonCodec()).put(2, LONG);
-    expect(renewed).toMatchObject({ created: false, zxid: zxid + 1n, stat: { czxid: zxid, version: 1 } });
+    expect(renewed).toMatchObject({ created: false, stat: { czxid: zxid, mzxid: renewed.zxid, version: 1 } });
     expect((await calls.get(path)).text()).toBe('2');
     await other.delete(root + path);
     expect(await calls.put(path, null, LONG)).toMatchObject({ created: true, stat: { version: 0 } });

@@ -88,7 +88,7 @@ describe('watches on one server', () => {
       withData: true,
       withStat: true,
     });
-    expect(watch.startZxid).toBe(before.header!.zxid);
+    expect(watch.startZxid).toBeGreaterThanOrEqual(before.header!.zxid);
     await znodes.create({ path: '/a/b', data: bytes('new') });
     await znodes.set({ path: '/a', data: bytes('not told') });
     await znodes.delete({ path: '/a/b' });
