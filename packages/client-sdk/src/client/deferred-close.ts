@@ -10,6 +10,7 @@ import { backgroundTimeout } from '../base/runtime/keep-process-alive.ts';
 import { onAbort } from '../base/signals/on-abort.ts';
 import type { Caller } from '../engine/caller.ts';
 import { Handover } from '../engine/handover.ts';
+import type { Diagnostics } from '../engine/shared/background-diagnostics.ts';
 import { keepAliveOf } from '../engine/stream/connection/keep-alive-request.ts';
 import { pollMembers } from './poll-members.ts';
 
@@ -21,6 +22,7 @@ const CLOSE_MS = 500;
 /** Closes one session in the cluster after it has ended on the client. */
 export class DeferredClose {
   readonly #caller: Caller;
+  readonly #assert: Diagnostics['assert'];
   readonly #sessionTimeoutMs: number;
   /** The session exists only at this value of `ClusterUuids.changes`: a restore reuses its id. */
   readonly #changes: number;
@@ -32,6 +34,7 @@ export class DeferredClose {
 
   constructor(caller: Caller, sessionTimeoutMs: number) {
     this.#caller = caller;
+    this.#assert = caller.clusterAccess.options.diagnostics.assert;
     this.#sessionTimeoutMs = sessionTimeoutMs;
     this.#changes = caller.clusterAccess.clusterUuids.changes;
   }
@@ -45,12 +48,12 @@ export class DeferredClose {
     this.#advance();
   }
 
-  /** Delays the close, for work that relies on the session's znodes. Call the result once. */
+  /** Delays the close, for work that relies on the session's znodes. */
   retain(): () => void {
     this.#retainers += 1;
     return () => {
       this.#retainers -= 1;
-      this.#advance();
+      if (this.#assert(this.#retainers >= 0, 'a holding stops retaining its session once')) this.#advance();
     };
   }
 
@@ -79,6 +82,7 @@ export class DeferredClose {
   }
 
   async #attempt(): Promise<'retry' | 'done'> {
+    if (!this.#assert(this.#caller.pipeline.hasEnded, 'a session ends on the client first')) return 'done';
     // Unlike a call, the poll lets the process exit during the outage.
     const cluster = await pollMembers(this.#caller.clusterAccess);
     if (cluster !== 'available') return cluster === 'refused' ? 'done' : 'retry';

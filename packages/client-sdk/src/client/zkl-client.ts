@@ -9,6 +9,7 @@ import { ClusterService } from '@zkl/protocol/lean';
 import type { OpenChannel } from '../transport/channel/channel.ts';
 import { toServerInfo } from '../engine/codec/cluster-codec.ts';
 import type { CallOptions } from '../base/api/call-options.ts';
+import type { ZklError } from '../base/api/zkl-error.ts';
 import { requireServerId, TIMEOUT_MS_MAX, type ResolvedOptions } from '../engine/shared/resolve-options.ts';
 import type { HistoryChange } from '../engine/cluster/cluster-uuids.ts';
 import type { Route } from '../engine/cluster/router.ts';
@@ -68,6 +69,7 @@ export class ZklClient extends ZklCalls implements Client {
       // New clients can already take the locks of these sessions.
       for (const session of [...this.sessions]) session.onClusterGone(explanation);
     });
+    options.diagnostics.onFailedAssertion = (failure) => this.#fail(failure);
     this.caller = new Caller(this.#clusterAccess, 'data');
     this[INTERNALS] = createInternals(this.caller, undefined, (lateMs) =>
       this.#opener?.pipeline.isWanted() === true ? this.#opener.stalledBy(lateMs) : undefined,
@@ -103,11 +105,11 @@ export class ZklClient extends ZklCalls implements Client {
   async session(options: SessionOptions = {}, extra?: unknown): Promise<Session> {
     checkArguments('session(options)', options, extra);
     (options as OnInternalsOption | null)?.[ON_INTERNALS]?.(this[INTERNALS]);
-    if (!this.#mayOpenSessions) throw closedError();
+    if (!this.#mayOpenSessions) throw this[INTERNALS].diagnostics.failure ?? closedError();
     this.#opener ??= new Caller(this.#clusterAccess, 'sessions');
     const session = await openSession(this.#opener, options, (ended) => this.sessions.delete(ended));
     if (this.#mayOpenSessions) this.sessions.add(session);
-    else session.abandon();
+    else session.abandon(this[INTERNALS].diagnostics.failure);
     if (this[INTERNALS].drain.isOverdue) session.allowExit();
     return session;
   }
@@ -132,10 +134,19 @@ export class ZklClient extends ZklCalls implements Client {
     return promiseTry(() => this.#close(graceMsOf(options, this.#clusterAccess.options.diagnostics)));
   }
 
-  #close(graceMs: number | undefined): Promise<void> {
+  #close(graceMs: number | undefined, reason?: ZklError): Promise<void> {
     this.#presence.close();
     this.#asker?.end(undefined, true);
-    return this[INTERNALS].drain.close({ release: () => this.release(), onOverdue: () => this.#onOverdue() }, graceMs);
+    const steps = { release: () => this.release(), onOverdue: () => this.#onOverdue() };
+    return this[INTERNALS].drain.close(steps, graceMs, reason);
+  }
+
+  /** The sessions are left to expire, which gives their holders time to stop. */
+  #fail(failure: ZklError): Promise<void> {
+    this.#mayOpenSessions = false;
+    for (const session of [...this.sessions]) session.abandon(failure);
+    for (const caller of [this.caller, this.#opener]) caller?.end(failure, false);
+    return this.#close(undefined, failure);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -183,6 +183,7 @@ export class ClusterAccess {
     body: (context: CallContext) => Promise<T>,
   ): Promise<T> {
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.options.timeoutMs);
+    if (this.options.diagnostics.failure !== undefined) throw this.options.diagnostics.failure;
     const context = new CallContext(timeoutMs, options.signal);
     this.#calls.add(context);
     try {

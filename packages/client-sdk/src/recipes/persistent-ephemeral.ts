@@ -107,6 +107,7 @@ export class PersistentEphemeral implements AsyncDisposable {
         }
         return this.#made.reject(closedError());
       } catch (error) {
+        if (error === diagnosticsOf(this.#client).failure) return this.#made.reject(error);
         const hasEnded = signal.aborted || isZklError(error, 'ABORTED') || isZklError(error, 'SESSION_EXPIRED');
         if (!hasEnded && !isTransient(error)) this.#fail(rewordError('PersistentEphemeral', error));
         await (!hasEnded && isTransient(error) ? pauseAfter(error) : pause(signal));

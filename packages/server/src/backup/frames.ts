@@ -12,7 +12,7 @@ const FORMAT = 1;
 const OPENING_BYTES = 12;
 const HEADER_BYTES = 16;
 /** Limit on a frame's body. It exceeds the largest block that any server configuration allows. */
-const BODY_BYTES_MAX = 128 << 20;
+export const BODY_BYTES_MAX = 128 << 20;
 const ZEROS_AT_ONCE = 1 << 16;
 
 export interface Frame {

@@ -31,7 +31,7 @@ import { diagnosticsReader } from './server-diagnostics.ts';
 import type { DataLayers } from './server-layers.ts';
 
 /** A started request must arrive completely within this time, as the port requires for HTTP/1.1. */
-const REQUEST_ARRIVES_MS = 60_000;
+export const REQUEST_ARRIVES_MS = 60_000;
 
 /** The entry points of the client API, which the listening ports call. */
 export interface Api {

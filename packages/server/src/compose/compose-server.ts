@@ -5,6 +5,7 @@
 import { serverSpans } from '../api/tracing/server-spans.ts';
 import { backupPages } from '../backup/backup-pages.ts';
 import { BackupSender } from '../backup/backup-sender.ts';
+import { createAssert } from '../base/assert.ts';
 import { composeApi, type Api } from './compose-api.ts';
 import { composeMetrics } from './compose-metrics.ts';
 import { composeReplica } from './compose-replica.ts';
@@ -44,7 +45,8 @@ export async function composeServer(server: ServerContext): Promise<ServerParts>
       (isFresh) => backupPages({ ...replica, options, isDirectoryLost }, isFresh),
       logger,
     );
-    const coordination = new Coordination(replica, { options, logger, owners, measures, bounds: dependencies.bounds });
+    const [assert, { bounds }] = [createAssert(server.onFatal), dependencies];
+    const coordination = new Coordination(replica, { options, logger, assert, owners, measures, bounds });
     coordination.inspection.activity.awakeMs = () => context.loopStalls.awakeMs;
     const { delivery, hub } = coordination.streams;
     const zookeeperAgeMs = (): number => api.zookeeper.oldestEventAgeMs;

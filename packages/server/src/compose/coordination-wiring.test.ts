@@ -12,6 +12,7 @@ import { resolveOptions } from '../options/resolve-options.ts';
 import type { RunContext } from './server-context.ts';
 import { testOwners } from '../testing/test-owners.ts';
 import { TestTree } from '../testing/test-tree.ts';
+import { createAssert } from '../base/assert.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] }));
 afterEach(() => void vi.useRealTimers());
@@ -30,7 +31,13 @@ function setUp() {
   };
   const replica = composeReplica(context as RunContext);
   const owners = testOwners({ requests: 100, requestBytes: 1e6, watches: 100, memoryBytes: 1e6 }).table;
-  const coordination = new Coordination(replica, { ...shared, owners, measures: undefined, bounds: undefined });
+  const coordination = new Coordination(replica, {
+    ...shared,
+    assert: createAssert(() => undefined),
+    owners,
+    measures: undefined,
+    bounds: undefined,
+  });
   const tree = new TestTree({ changesMax: 100, bytesMax: 65_536 });
   const session = tree.apply({ kind: 'sessionOpen', timeoutMs: 60_000, secretHash: new Uint8Array(32) })[0]!.zxid;
   const restore = (): Promise<void> =>

@@ -8,7 +8,7 @@ import type { RunContext } from './server-context.ts';
 import type { DataLayers } from './server-layers.ts';
 
 /** Well below the time for which another server waits for this one's report. */
-const DISK_WAIT_MS = 50;
+export const DISK_WAIT_MS = 50;
 /** An older measurement is left out, so that the disk is reported as not checked. */
 const DISK_AGE_MS_MAX = 60_000;
 const REFUSALS_MAX = 10;

@@ -9,7 +9,7 @@ import type { Drain } from '@zkl/client-sdk/internal';
 export type EmbeddedClientOptions = Omit<NodeClientOptions, 'endpoints'>;
 
 /** The most endpoints that a client accepts. */
-const ENDPOINTS_MAX = 64;
+export const ENDPOINTS_MAX = 64;
 const WILDCARD_HOSTS: readonly string[] = ['0.0.0.0', '::', '*'];
 
 /** The URL at which clients reach this server. Its certificate is for the member's host name. */

@@ -14,7 +14,7 @@ const OVERHEAD_BYTES = 64 * KIB;
  * Clients batch up to this many bytes into a message before they append one more write, which may
  * have the maximum size.
  */
-const PACKED_BYTES = 128 * KIB;
+export const PACKED_BYTES = 128 * KIB;
 
 /** The limits whose defaults depend on the server's memory. */
 export type BufferLimits = Record<'historyBytesMax' | 'pendingBytesMax' | 'requestBytesInFlightMax', number>;

@@ -13,6 +13,7 @@ import { LoopStalls } from '../metrics/loop-stalls.ts';
 import { resolveOptions } from '../options/resolve-options.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { RunContext } from '../compose/server-context.ts';
+import { createAssert } from '../base/assert.ts';
 
 /** The secret of every session that `openSession` opens. */
 export const SECRET: Uint8Array = new Uint8Array(32);
@@ -57,7 +58,7 @@ export class TestCoordination {
       ...limits,
     };
     const options = { ...OPTIONS, limits: allLimits, timing: { ...OPTIONS.timing, ...timing } };
-    const common = { options, logger };
+    const common = { options, logger, assert: createAssert(() => undefined) };
     const context: { [Name in keyof RunContext]?: unknown } = {
       ...common,
       logStore: new MemoryLogStore(),

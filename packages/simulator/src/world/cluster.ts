@@ -203,9 +203,14 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       this.violate('no-unhandled-rejection', description);
     };
     process.on('unhandledRejection', onUnhandled);
+    // A client that fails rejects its calls, which the workloads would take for an outage.
+    const hook = Symbol.for('zkl.onFailedAssertion');
+    const outerHook: unknown = Reflect.get(globalThis, hook);
+    Reflect.set(globalThis, hook, (error: Error) => this.violate('no-failed-assertion', error.stack ?? error.message));
     try {
       yield* this.#phases();
     } finally {
+      Reflect.set(globalThis, hook, outerHook);
       restore();
       process.off('unhandledRejection', onUnhandled);
     }

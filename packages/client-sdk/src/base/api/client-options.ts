@@ -8,6 +8,7 @@ export interface ClientLogFields {
    *   each outage or failover.
    * - `connection_restored`: the outage is over; logged with `info`.
    * - `cluster_replaced`: the cluster has started empty, or from a backup with another UUID.
+   * - `client_failed`: the client has found a bug in itself, and closed.
    * - `session_expired`: a session has expired.
    * - `lock_lost`: a lock, a leadership, a permit or a partition was lost while it was held.
    * - `still_waiting`: a watch or a recipe has been failing for the client's `timeoutMs`, and keeps

@@ -1,5 +1,5 @@
 /** The number of heartbeats per session timeout. */
-const PINGS_A_TIMEOUT = 4;
+export const PINGS_A_TIMEOUT = 4;
 /** Heartbeats are sent at multiples of this many milliseconds on the wall clock. */
 const GRID_MS = 25;
 

@@ -40,7 +40,7 @@ const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MO
 const LOOK_MS = 1_000;
 
 /** The servers' default for `AttachWelcome.endsWithConnectionMs`, assumed until one reports it. */
-const ENDS_WITH_CONNECTION_MS = 2_000;
+export const ENDS_WITH_CONNECTION_MS = 2_000;
 
 /** The part of its timeout that a session must have left when a function starts under a lock. */
 const FRESH_SHARE = 0.9;
@@ -204,8 +204,9 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   }
 
   /** Ends the session locally because the client is closed. The cluster expires it later. */
-  abandon(): void {
-    this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed with its client'));
+  abandon(failure?: ZklError): void {
+    if (failure !== undefined) this.#finish('expired', failure);
+    else this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed with its client'));
     this.#release();
   }
 

@@ -7,7 +7,7 @@
 import { callGuarded, LOGGERS_HINT, toLoggerAdapter, type LoggerAdapter } from '@zkl/wire/internal';
 import { bindContext } from '../../base/runtime/async-context.ts';
 import type { ClientLogFields } from '../../base/api/client-options.ts';
-import type { ZklError } from '../../base/api/zkl-error.ts';
+import { makeError, type ZklError } from '../../base/api/zkl-error.ts';
 import { badArguments, describeValue } from '../../base/options/validate.ts';
 import { failureError, attemptsOfRead, isClusterWide, type Problem } from '../../transport/errors/call-failure.ts';
 import { loggableError, messageOf } from '../../base/redaction/error-text.ts';
@@ -31,6 +31,10 @@ export function problemError({ failure, address }: Problem): ZklError {
 export class Diagnostics {
   /** The client's `timeoutMs`, after which a failing wait is reported. */
   readonly timeoutMs: number;
+  /** Set by the first failed assertion. All calls then reject with it. */
+  failure: ZklError | undefined;
+  /** Ends the client after a failed assertion. */
+  onFailedAssertion: ((failure: ZklError) => unknown) | undefined;
   readonly #logger: LoggerAdapter | undefined;
   /** The recent default warnings, oldest first, with their times. */
   readonly #warnedAtMs = new Map<string, number>();
@@ -62,6 +66,23 @@ export class Diagnostics {
     const retried = this.#retried;
     return retried && performance.now() - retried.atMs < RETRIED_CURRENT_MS ? retried.error : undefined;
   }
+
+  /**
+   * Returns the condition. If that is false, skip what relied on it: the client ends in a
+   * microtask, outside the code that has found the bug. An exception could end the process.
+   */
+  readonly assert = (condition: boolean, invariant: string): boolean => {
+    if (condition || this.failure !== undefined) return condition;
+    const message = `The client was closed by a bug in zkl (client assertion failed: ${invariant})`;
+    const hint = 'Create a new client, and report this error';
+    const err = (this.failure = makeError({ code: 'CLIENT_CLOSED', message, outcome: 'rejected', hint }));
+    const report = (cause: unknown): void => this.report({ event: 'client_failed', err: cause }, 'The client failed');
+    queueMicrotask(() => callGuarded(() => this.onFailedAssertion?.(err), report));
+    report(err);
+    // Tests and the simulator listen, because they tolerate calls that reject.
+    (globalThis as Record<symbol, typeof report | undefined>)[Symbol.for('zkl.onFailedAssertion')]?.(err);
+    return false;
+  };
 
   /** Logs a warning with its cause. */
   log(fields: ClientLogFields, what: string): void {

@@ -16,7 +16,7 @@ import { Diagnostics, type DefaultWarning } from './background-diagnostics.ts';
 import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from '../work/shutdown-drain.ts';
 
 /** The maximum number of configured endpoints. */
-const ENDPOINTS_MAX = 64;
+export const ENDPOINTS_MAX = 64;
 const NAME_LENGTH_MAX = 128;
 /** The default deadline of a call, in milliseconds. */
 export const TIMEOUT_MS_DEFAULT = 10_000;
@@ -25,7 +25,7 @@ export const TIMEOUT_MS_MAX = 3_600_000;
 /**
  * The maximum number of replies that the cluster keeps per client. It refuses writes beyond that.
  */
-const REPLIES_KEPT_MAX = 4_096;
+export const REPLIES_KEPT_MAX = 4_096;
 
 /**
  * The default of `leaderAfterCalls` with TLS. Forwarding this many calls costs CPU time of the same

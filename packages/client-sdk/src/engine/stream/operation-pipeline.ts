@@ -22,6 +22,7 @@ import type { Garbled, Refusal } from '../../transport/channel/channel.ts';
 import type { CallOptions } from '../../base/api/call-options.ts';
 import type { ZklError } from '../../base/api/zkl-error.ts';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../shared/resolve-options.ts';
+import type { Diagnostics } from '../shared/background-diagnostics.ts';
 import type { HistoryChange } from '../cluster/cluster-uuids.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { StreamConnection } from './connection/stream-connection.ts';
@@ -85,6 +86,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   readonly watchProgress: WatchProgress | undefined;
   readonly exclusions: Exclusions;
   readonly #options: PipelineDependencies;
+  readonly #assert: Diagnostics['assert'];
   readonly #connection: StreamConnection;
   readonly #identity: WriteIdentity;
   readonly #seenHere = new SeenZxid();
@@ -125,6 +127,7 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   constructor(options: PipelineDependencies) {
     this.#options = options;
+    this.#assert = options.options.diagnostics.assert;
     const { seen, session } = options;
     this.#connection = new StreamConnection(options, this);
     const { isForWatches } = options;
@@ -134,7 +137,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.progress = new PipelineProgress(options.activity, this.#queue, this);
     this.watchProgress = options.streaming && new options.streaming.WatchProgress(options.activity.watching, this);
     this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
-    this.#identity = new WriteIdentity(options.activity.abandonedWrites);
+    this.#identity = new WriteIdentity(options.activity.abandonedWrites, this.#assert);
     this.exclusions = new Exclusions(options.activity.abandonedWrites, this.#identity, session !== undefined, () =>
       this.#flushLater(),
     );
@@ -336,7 +339,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     let stream = this.#connection.open;
     while (stream !== undefined && !this.#isSendBufferFull && !this.#moving && this.#gap === undefined) {
       const message = this.#writer.next(this.#queue, (operation, error) => this.#pendingCalls.reject(operation, error));
-      if (message.byteLength === 0) break;
+      if (message.byteLength === 0 || this.#options.options.diagnostics.failure !== undefined) break;
       this.#isSendBufferFull = !stream.sendOperations(message);
       this.#connection.armSilence();
       stream = this.#connection.open;
@@ -390,6 +393,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onOpen(welcome: AttachWelcome): void {
+    if (!this.#assert(this.isAnswered() && this.#gap === undefined, 'a stream opens with nothing in flight')) return;
     const sizes = sizesOf(welcome);
     this.#writer.sizes = this.#watchRequests === undefined ? sizes : { ...sizes, message: Infinity };
     this.#isSendBufferFull = this.#moving = this.#flushing = false;
@@ -433,6 +437,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       const held = this.#gap?.held;
       const operation = held === undefined ? this.#queue.inFlight.first : held.next;
       if (operation === undefined) return this.#connection.garbled('There are more replies than operations');
+      if (!this.#assert(operation.inFlight, 'a reply goes to an operation in flight')) return;
       seen.note(reply.zxid);
       this.#seenHere.note(reply.zxid);
       operation.observed?.onReply(reply, origin);
@@ -632,7 +637,7 @@ export class OperationPipeline implements StreamConnectionEvents {
    * Skips the gap's numbers. Keeping the client id saves an entry in the cluster's client table.
    */
   #closeGap(): void {
-    if (this.#gap === undefined) return;
+    if (this.#gap === undefined || !this.#assert(this.isAnswered(), 'no write in flight loses its number')) return;
     this.#identity.skipFrom(this.#gap.number);
     this.#queue.forgetNumbers();
     this.#gap = undefined;

@@ -2,7 +2,7 @@ import type { Operation } from '../shared/pipeline-operation.ts';
 import { OperationQueue, type QueueLimits } from './operation-queue.ts';
 
 /** As much as a server admits at a time. At 5 Mbit/s, a heartbeat waits 2.5 s behind it. */
-const BYTES_MAX = 1_572_864;
+export const BYTES_MAX = 1_572_864;
 /** A session may always have this much in flight, so that a release waits for no other session. */
 const OWN_BYTES = 4_096;
 

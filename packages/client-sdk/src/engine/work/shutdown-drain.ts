@@ -222,7 +222,7 @@ export class Drain {
    * tasks that have called it are left, with their handles. The steps of the first call apply. A
    * later call can shorten the grace period, because the first timer of each step counts.
    */
-  close(steps?: DrainSteps, graceMs?: number): Promise<void> {
+  close(steps?: DrainSteps, graceMs?: number, reason: ZklError = closedError()): Promise<void> {
     const own = this.enclosing();
     for (const task of own) this.#closers.add(task);
     const isFirst = this.#state === 'open';
@@ -234,7 +234,7 @@ export class Drain {
     if (this.#state === 'draining' && !this.#isEmpty && (isFirst || graceMs !== undefined))
       this.#timers.push(setTimeout(() => this.#onGraceOver(graceMs), graceMs ?? this.timeoutMs / 2));
     this.#advance();
-    this.#closing.abort(closedError());
+    this.#closing.abort(reason);
     if (!this.#hasGrace) this.#graceOver.abort(this.closing.reason);
     return (own.length > 0 ? this.#onlyClosersLeft : this.#closed).promise;
   }

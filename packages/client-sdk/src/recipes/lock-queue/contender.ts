@@ -25,7 +25,7 @@ import { createEntry, type OwnEntry, type EntryOptions } from './create-entry.ts
 import { waitLimitOf, untilAborted } from '../internal/until-aborted.ts';
 import { closedError } from '../../engine/work/shutdown-drain.ts';
 import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
-import { drainOf } from '../internal/internals-of.ts';
+import { diagnosticsOf, drainOf } from '../internal/internals-of.ts';
 import { afterHandovers, handOver, takeOver } from '../internal/handover.ts';
 
 /** The queue to join, and the entries to wait for. */
@@ -108,6 +108,9 @@ export class Contender implements OwnZnode, SetListener {
   #cancellation: EntryCancellation | undefined;
   /** What a cancellation aborts: the wait for the lock, and later its holding. */
   #cancelTarget: AbortController | SessionHolding | undefined;
+  /** The entry was reported as free, and has been neither held nor left since. */
+  #mayHold = false;
+  #holding: SessionHolding | undefined;
 
   constructor(session: Session, queueOptions: QueueOptions, own: OwnEntry) {
     this.#session = session;
@@ -162,9 +165,9 @@ export class Contender implements OwnZnode, SetListener {
 
   /** Whether no entry blocks this one. Undefined if another client has deleted this entry. */
   async isFree(): Promise<boolean | undefined> {
-    if (this.#isFirst) return true;
+    if (this.#isFirst) return (this.#mayHold = true);
     const ahead = await this.#readQueue();
-    return ahead === undefined ? undefined : ahead.blocker === undefined;
+    return ahead === undefined ? undefined : (this.#mayHold = ahead.blocker === undefined);
   }
 
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
@@ -178,7 +181,7 @@ export class Contender implements OwnZnode, SetListener {
       : takeOver(this.#session, this.#options.parentPath, { signal });
     if (catchingUp !== undefined) await catchingUp;
     if (this.#cancellation?.watch.checking !== undefined) await this.#throwIfCancelled(signal);
-    return true;
+    return (this.#mayHold = true);
   }
 
   async #untilUnblocked(signal: AbortSignal | undefined): Promise<boolean> {
@@ -230,6 +233,9 @@ export class Contender implements OwnZnode, SetListener {
    * @param listener - Needs `checksOwnEntry`, without which the wait has already started the watch.
    */
   hold(stop?: AbortSignal, listener?: SetListener): SessionHolding {
+    const diagnostics = diagnosticsOf(this.#session);
+    if (!diagnostics.assert(this.#mayHold, 'an entry is held once, when nothing blocks it')) throw diagnostics.failure!;
+    this.#mayHold = false;
     const follow = (callback: OnLoss): (() => void) => {
       // A turn does not say that the entry is untouched, and the watch starts only from there.
       if (this.#turn !== undefined && !this.#hasWaited) this.onSet(this.#seenAt);
@@ -247,7 +253,7 @@ export class Contender implements OwnZnode, SetListener {
     this.#cancelTarget = holding;
     if (this.#cancellation?.reason !== undefined) holding.abort(this.#cancellation.reason);
     if (holder === 'handle') holding.asHandle(parentPath);
-    return observedHolding(this.#session, parentPath, holding);
+    return (this.#holding = observedHolding(this.#session, parentPath, holding));
   }
 
   onSet(mzxid: bigint): void {
@@ -259,6 +265,9 @@ export class Contender implements OwnZnode, SetListener {
 
   /** Deletes the entry. Does nothing if it is already gone. */
   leave(): Promise<void> {
+    const isHeld = this.#holding !== undefined && this.#holding.ended === undefined;
+    if (!diagnosticsOf(this.#session).assert(!isHeld, 'a holding ends before its znode')) return Promise.resolve();
+    this.#mayHold = false;
     this.#deletionWatch?.ignore();
     this.#cancellation?.watch.close();
     const { others } = this.#options;

@@ -2,7 +2,7 @@ import { RESTORE_EPOCHS } from '../../replica/identity/find-mismatch.ts';
 
 const MS_PER_EPOCH = 10_000;
 /** One week. It is below `RESTORE_EPOCHS`, so restores from the same data stay in one range. */
-const CLOCK_EPOCHS = 60_480;
+export const CLOCK_EPOCHS = 60_480;
 const CLOCK_ERROR_MS_MAX = 60_000;
 /** Covers the elections that a replaced directory has missed, if the clock is not above it. */
 const MARGIN_EPOCHS = 10;

@@ -20,7 +20,7 @@ import { RecentActivity } from './recent-activity.ts';
 import { WaitReports } from './wait-reports.ts';
 
 /** How long a report waits for a member that is paused or overloaded. */
-const REPORT_WAIT_MS = 300;
+export const REPORT_WAIT_MS = 300;
 /** The owners that one server reports. */
 const OWNERS_MAX = 200;
 const NO_RESPONSE = outcomeUnknown(

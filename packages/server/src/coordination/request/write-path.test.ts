@@ -7,6 +7,7 @@ import { ClusterView } from '../../replica/cluster-view.ts';
 import type { ProposalReply } from '../../base/proposal-reply.ts';
 import { submitWrite, type WritePathDependencies, type WriteReply } from './write-path.ts';
 import { WriteWindow } from './write-window.ts';
+import { createAssert } from '../../base/assert.ts';
 
 const RESULT: Result = { kind: 'deleted', zxid: { epoch: 1, counter: 7 } };
 const LEADING: Status = { role: 'leading', serving: true, epoch: 1, leader: 1 };
@@ -46,6 +47,7 @@ function play(script: Script): {
     asked,
     dependencies: {
       view,
+      assert: createAssert(() => undefined),
       window: new WriteWindow(),
       leaderGraceMs: 150,
       quorumReachable: () => script.quorumReachable ?? false,

@@ -1,16 +1,18 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import { decodeResult, type Result } from '@zkl/state-machine';
+import type { Assert } from '../../base/assert.ts';
 import type { ForwardReply } from '../../peer/messages/forward-reply.ts';
 import type { ClusterView } from '../../replica/cluster-view.ts';
 import type { GiveUp } from './deadline.ts';
 import { outcomeUnknown, rejected, type Failure } from '../../base/errors/request-failure.ts';
 import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.ts';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.ts';
-import { afterRefusal, leaderForWrites, Backoff } from './write-retry.ts';
+import { afterRefusal, leaderForWrites, Backoff, RETRY_NEEDS_ID } from './write-retry.ts';
 import { WriteSender, type WriteWindow } from './write-window.ts';
 
 /** The server components that carry a unary write to the leader. */
 export interface WritePathDependencies {
+  readonly assert: Assert;
   readonly view: ClusterView;
   readonly window: WriteWindow;
   readonly propose: (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
@@ -93,6 +95,7 @@ class PendingWrite {
 
   #attempt(): void {
     if (this.#settled) return;
+    if (!this.#dependencies.assert(this.#request.hasWriteId || !this.#mayBeApplied, RETRY_NEEDS_ID)) return;
     this.#isFull = false;
     // Writes to a lost leader may still fill the window, which must not hide a missing quorum.
     if (leaderForWrites(this.#dependencies.view) === undefined) return this.#awaitLeader();

@@ -59,3 +59,6 @@ export class Backoff {
     this.#nextMs = FULL_RETRY_MS;
   }
 }
+
+/** Without an id, the cluster would apply the write a second time. */
+export const RETRY_NEEDS_ID = 'a write that may have been applied is resent only with a write id';

@@ -1,6 +1,7 @@
 import type { SessionCheckpoint } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { SessionExpirer } from './session-expirer.ts';
+import { createAssert } from '../../base/assert.ts';
 
 const TIMEOUT_MS = 10_000;
 const session = { epoch: 1, counter: 1 };
@@ -13,6 +14,7 @@ afterEach(() => void vi.useRealTimers());
 function setUp(isEnabled = true) {
   const log = { idleMs: 0, isOpen: true, isStalled: false, writes: [] as (readonly SessionCheckpoint[])[] };
   const leader = new SessionExpirer({
+    assert: createAssert(() => undefined),
     table: { session: () => (log.isOpen ? entry : undefined), sessions: () => (log.isOpen ? [entry] : []).values() },
     checkpoints: {
       isEnabled: () => isEnabled,

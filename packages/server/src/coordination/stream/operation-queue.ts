@@ -6,7 +6,7 @@ import { queuedBytes } from './stream-limits.ts';
 import type { StreamOperation } from './stream-operation.ts';
 import type { OperationsTicket } from './stream-write.ts';
 
-type Dependencies = Pick<SessionStreamDependencies, 'admission' | 'counts' | 'streamLimits'>;
+type Dependencies = Pick<SessionStreamDependencies, 'admission' | 'assert' | 'counts' | 'streamLimits'>;
 
 /**
  * The operations of one stream that have no reply yet, in request order. It also accounts for their
@@ -62,7 +62,6 @@ export class OperationQueue {
    * starts at 1, so that it is not released in between.
    */
   beginMessage(bytes: number, owner: Owner): OperationsTicket {
-    this.#bytes += bytes;
     return { bytes, owner, arrivedAtMs: performance.now(), left: 1, queuedBytes: 0 };
   }
 
@@ -74,6 +73,7 @@ export class OperationQueue {
   endMessage(ticket: OperationsTicket): void {
     ticket.queuedBytes += queuedBytes(ticket.left - 1);
     this.#messages += 1;
+    this.#bytes += ticket.bytes;
     this.#queuedBytes += ticket.queuedBytes;
     ticket.owner.add('requestBytes', ticket.queuedBytes);
     this.#dependencies.counts.operations += ticket.left - 1;
@@ -131,6 +131,7 @@ export class OperationQueue {
     this.#bytes -= ticket.bytes;
     this.#messages -= 1;
     this.#queuedBytes -= ticket.queuedBytes;
+    this.#dependencies.assert(this.#messages > 0 || this.bytes === 0, 'a stream without operations holds no memory');
     this.#dependencies.admission.leave(ticket.bytes + ticket.queuedBytes, ticket.owner);
   }
 }

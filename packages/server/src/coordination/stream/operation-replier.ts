@@ -96,12 +96,14 @@ export class OperationReplier {
       this.#stream.onCallerChanged();
       return false;
     }
-    const { result, completion } = operation;
+    const { result, zxid, failure, completion } = operation;
+    const hasOutcome = result === undefined ? failure !== undefined : zxid !== undefined && failure === undefined;
+    if (!this.#dependencies.assert(hasOutcome, 'a completed write has either a result or a failure')) return false;
     if (result === undefined) {
       this.#refuse(operation);
       return true;
     }
-    if (!this.#hasApplied(operation.zxid!)) return false;
+    if (!this.#hasApplied(zxid!)) return false;
     if (completion?.limitFailure !== undefined) this.#stream.output.explain(completion.limitFailure);
     this.repliedCode = operation.resultCode;
     this.#lastResult = result;

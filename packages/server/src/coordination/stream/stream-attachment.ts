@@ -58,7 +58,7 @@ export interface AttachmentEvents {
 }
 
 /** The SDK sends this many heartbeats in a session timeout. Further ones wait. */
-const TOUCHES_IN_FLIGHT_MAX = 4;
+export const TOUCHES_IN_FLIGHT_MAX = 4;
 
 const TOUCH_FAILURES: Readonly<Record<Exclude<TouchOutcome, 'alive'>, Failure>> = {
   expired: rejected('SESSION_EXPIRED'),

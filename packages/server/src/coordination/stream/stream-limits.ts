@@ -20,7 +20,7 @@ export interface StreamLimits {
  * a browser sends all its watches at once. An operation takes at least two bytes, so the SDK's
  * batches of 128 KiB always fit.
  */
-const MESSAGE_OPERATIONS_MAX = 65_536;
+export const MESSAGE_OPERATIONS_MAX = 65_536;
 
 /**
  * A client whose session ends with its connection assumes that the session is alive for this many

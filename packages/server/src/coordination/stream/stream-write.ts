@@ -29,10 +29,7 @@ export class StreamWrite {
   /** What it counts in the write window. */
   costBytes: number | undefined;
   state: 'waiting' | 'inFlight' | 'done' = 'waiting';
-  /**
-   * The state machine's result, still encoded if the write was forwarded to the leader. A completed
-   * write has either `result` and `zxid`, or a `failure`.
-   */
+  /** The state machine's result, still encoded if the write was forwarded to the leader. */
   result: Result | Uint8Array | undefined;
   zxid: Zxid | undefined;
   failure: ErrorCode | undefined;

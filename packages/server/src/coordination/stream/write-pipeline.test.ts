@@ -9,6 +9,7 @@ import { WriteWindow } from '../request/write-window.ts';
 import { StreamWrite } from './stream-write.ts';
 import { WritePipeline } from './write-pipeline.ts';
 import { testOwners } from '../../testing/test-owners.ts';
+import { createAssert } from '../../base/assert.ts';
 
 const pipelines: WritePipeline[] = [];
 afterEach(() => {
@@ -49,6 +50,7 @@ function setUp(window = new WriteWindow()) {
   const forwarded: { to: number; number: number; reply: (reply: ForwardReply) => void }[] = [];
   const pipeline = new WritePipeline(
     {
+      assert: createAssert(() => undefined),
       view,
       window,
       propose: (operation, reply) => void sent.push({ number: operation[0]!, reply }),

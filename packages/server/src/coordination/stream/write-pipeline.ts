@@ -1,14 +1,16 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import { decodeResult, zxidOfSetResult, type ErrorCode, type Result } from '@zkl/wire';
+import type { Assert } from '../../base/assert.ts';
 import type { ForwardReply } from '../../peer/messages/forward-reply.ts';
 import type { ClusterView } from '../../replica/cluster-view.ts';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.ts';
-import { afterRefusal, leaderForWrites, Backoff, type AfterRefusal } from '../request/write-retry.ts';
+import { afterRefusal, leaderForWrites, Backoff, RETRY_NEEDS_ID, type AfterRefusal } from '../request/write-retry.ts';
 import { WriteSender, type WriteWindow } from '../request/write-window.ts';
 import type { StreamWrite } from './stream-write.ts';
 
 /** The server components that carry a stream's writes to the leader. */
 export interface WritePipelineDependencies {
+  readonly assert: Assert;
   readonly view: ClusterView;
   readonly window: WriteWindow;
   readonly propose: (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
@@ -60,6 +62,7 @@ export class WritePipeline {
   submit(write: StreamWrite): void {
     this.#writes.push(write);
     if (this.#holding) return;
+    if (!this.#dependencies.assert(this.#writes.at(-2)?.state !== 'waiting', 'writes are sent in order')) return;
     if (this.#inFlight === 0) this.#recordLeader();
     this.#send(write);
   }
@@ -96,6 +99,7 @@ export class WritePipeline {
   }
 
   #send(write: StreamWrite): void {
+    if (!this.#dependencies.assert(write.hasWriteId || !write.mayBeApplied, RETRY_NEEDS_ID)) return;
     if (leaderForWrites(this.#dependencies.view) === undefined) {
       this.#holding = true;
       return;
@@ -138,7 +142,7 @@ export class WritePipeline {
   #onForwarded(write: StreamWrite, answer: Uint8Array): void {
     const zxid = zxidOfSetResult(answer);
     if (zxid !== undefined) {
-      this.#inFlight -= 1;
+      this.#endAttempt(write);
       write.result = answer;
       this.#succeed(write, zxid);
       this.#settle();
@@ -150,7 +154,7 @@ export class WritePipeline {
   }
 
   #onResult(write: StreamWrite, result: Result, encoded?: Uint8Array): void {
-    this.#inFlight -= 1;
+    this.#endAttempt(write);
     // OUT_OF_ORDER is expected if an earlier write is still pending: resend this one after it.
     // Otherwise the client itself skipped a write, and must receive the error.
     const tooEarly = write.ordered && result.kind === 'error' && result.code === 'OUT_OF_ORDER';
@@ -164,6 +168,11 @@ export class WritePipeline {
     this.#settle();
   }
 
+  #endAttempt(write: StreamWrite): void {
+    this.#dependencies.assert(write.state === 'inFlight' && this.#inFlight > 0, 'an attempt of a write ends once');
+    this.#inFlight -= 1;
+  }
+
   #succeed(write: StreamWrite, zxid: Zxid): void {
     write.zxid = zxid;
     write.state = 'done';
@@ -171,13 +180,13 @@ export class WritePipeline {
   }
 
   #onUnreadable(write: StreamWrite): void {
-    this.#inFlight -= 1;
+    this.#endAttempt(write);
     this.#fail(write, 'SYSTEM_ERROR', true);
     this.#settle();
   }
 
   #onNoResult(write: StreamWrite, reply: { kind: 'refused'; reason: ProposalRefusal } | { kind: 'unknown' }): void {
-    this.#inFlight -= 1;
+    this.#endAttempt(write);
     if (reply.kind === 'unknown') this.#onUnknown(write);
     else this.#onRefused(write, afterRefusal(reply.reason, write.mayBeApplied));
     this.#settle();
@@ -231,8 +240,8 @@ export class WritePipeline {
   /** The writes that wait for the window must not overtake one that has to be resent. */
   #recallBacklog(): void {
     for (const write of this.#sender.takeBacklog()) {
+      this.#endAttempt(write);
       write.state = 'waiting';
-      this.#inFlight -= 1;
     }
   }
 

@@ -5,7 +5,7 @@ import type { LookupFunction } from 'node:net';
  * How long to wait for DNS before using the cached addresses. This leaves half of the default
  * connect timeout for the connection itself.
  */
-const DNS_WAIT_MS = 1_000;
+export const DNS_WAIT_MS = 1_000;
 
 type LookupResult = NodeJS.ErrnoException | LookupAddress[];
 

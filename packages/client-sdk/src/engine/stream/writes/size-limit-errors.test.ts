@@ -6,6 +6,7 @@ import type { ZklError } from '../../../base/api/zkl-error.ts';
 import { CLIENT_BOUNDS } from '../../../base/options/client-bounds.ts';
 import { AbandonedWrites } from './abandoned-writes.ts';
 import { Exclusions } from './exclusions.ts';
+import { fakeInternals } from '../../../testing/fake-internals.ts';
 import { WriteIdentity } from './write-identity.ts';
 import { Operation } from '../../shared/pipeline-operation.ts';
 import { OperationQueue } from '../operation-queue.ts';
@@ -30,7 +31,7 @@ function send(operations: readonly Operation[], welcome: { valueBytesMax: number
   const counts = { writesInFlightMax: 10_000, writesQueuedMax: 0, readsInFlightMax: 1, readsQueuedMax: 0 };
   const queue = new OperationQueue({ ...counts, bounds: CLIENT_BOUNDS });
   const abandoned = new AbandonedWrites();
-  const identity = new WriteIdentity(abandoned);
+  const identity = new WriteIdentity(abandoned, fakeInternals().diagnostics.assert);
   const exclusions = new Exclusions(abandoned, identity, false, nothing);
   const writer = new OperationWriter({ identity, exclusions, session: undefined, seen: undefined });
   writer.sizes = sizesOf(create(AttachWelcomeSchema, welcome));

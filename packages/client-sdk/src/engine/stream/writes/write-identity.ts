@@ -1,5 +1,6 @@
 import type { WriteId } from '@zkl/wire';
 import { backgroundTimeout } from '../../../base/runtime/keep-process-alive.ts';
+import type { Diagnostics } from '../../shared/background-diagnostics.ts';
 import type { Exclusion, Operation } from '../../shared/pipeline-operation.ts';
 import type { AbandonedWrites } from './abandoned-writes.ts';
 
@@ -8,7 +9,7 @@ import type { AbandonedWrites } from './abandoned-writes.ts';
  * write because it can no longer detect duplicates. To avoid that, a client with no pending write
  * switches to a new id after half that time.
  */
-const SILENCE_MAX_MS = 300_000;
+export const SILENCE_MAX_MS = 300_000;
 
 /**
  * The client id and the write numbers of a pipeline, by which the cluster detects retries. The
@@ -19,12 +20,14 @@ const SILENCE_MAX_MS = 300_000;
  */
 export class WriteIdentity {
   readonly #abandoned: AbandonedWrites;
+  readonly #assert: Diagnostics['assert'];
   #clientId = randomClientId();
   #next = 1;
   #answeredThrough = 0;
   #lastWriteAtMs = performance.now();
 
-  constructor(abandoned: AbandonedWrites) {
+  constructor(abandoned: AbandonedWrites, assert: Diagnostics['assert']) {
+    this.#assert = assert;
     this.#abandoned = abandoned;
   }
 
@@ -53,7 +56,8 @@ export class WriteIdentity {
 
   /** Records that this write and all earlier ones will not be resent. */
   answered(number: number, isInLog: boolean): void {
-    if (number > this.#answeredThrough) this.#answeredThrough = number;
+    if (!this.#assert(this.#isPending(number), 'writes are answered in order, under their own id')) return;
+    this.#answeredThrough = number;
     if (isInLog) this.#abandoned.onExcluded(this.#clientId, number);
   }
 
@@ -78,7 +82,12 @@ export class WriteIdentity {
     else this.#answeredThrough = this.#next - 1;
   }
 
+  #isPending(number: number): boolean {
+    return number > this.#answeredThrough && number < this.#next;
+  }
+
   writeId(number: number): WriteId {
+    this.#assert(this.#isPending(number), 'a write is sent with an unanswered number of the current id');
     return { clientId: this.#clientId, requestId: number, answeredThrough: this.#answeredThrough };
   }
 

@@ -3,7 +3,7 @@ import { joinSignals } from '../../../base/signals/join-signals.ts';
 import type { Client } from '../../../client/api/client.ts';
 import type { Session } from '../../../client/api/session.ts';
 import { trackRun } from './hot-reload-duplicates.ts';
-import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.ts';
+import { deferredCloseOf, diagnosticsOf, drainOf, internalsOf } from '../internals-of.ts';
 import { openSessionWithRetry } from '../retry.ts';
 import { IGNORED_BY_HANDOVERS } from '../../../base/call-markers/ignored-by-handovers.ts';
 
@@ -56,4 +56,6 @@ export async function* renewedSessions(
   }
   // The recipe finishes without an error, so a function around it cannot tell that it was stopped.
   if (signal?.aborted !== true) drainOf(client).interruptCallers();
+  const { failure } = diagnosticsOf(client);
+  if (failure !== undefined) throw failure;
 }

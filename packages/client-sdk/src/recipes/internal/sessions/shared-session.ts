@@ -4,7 +4,7 @@ import { INTERNALS, REPORTS_WAITS, type Internals } from '../../../client/intern
 import { HAS_ASYNC_CONTEXT } from '../../../engine/work/async-task-context.ts';
 import type { Client } from '../../../client/api/client.ts';
 import type { Session, SessionOptions } from '../../../client/api/session.ts';
-import { deferredCloseOf, drainOf, internalsOf } from '../internals-of.ts';
+import { deferredCloseOf, diagnosticsOf, drainOf, internalsOf } from '../internals-of.ts';
 import { isTransient, openSessionWithRetry, createRetryDelay } from '../retry.ts';
 import type { SessionHolding } from '../ownership/holding.ts';
 import { sendNow, sessionsWithFailedRelease } from '../ownership/own-znode.ts';
@@ -76,6 +76,7 @@ class SharedSession {
   }
 
   readonly #leave = (): void => {
+    if (!diagnosticsOf(this.#client).assert(this.#users > 0, 'each user leaves a shared session once')) return;
     this.#users -= 1;
     if (this.#users === 0) this.#becomeIdle();
   };
