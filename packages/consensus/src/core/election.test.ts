@@ -188,6 +188,44 @@ describe('rule 3: a server', () => {
     expect(next.vote.leader).toBe(0);
   });
 
+  it.each(['has reconnected', 'was silent before the last time of service'])('counts on a peer that %s', (what) => {
+    const { ctx, election, tick } = lookAmong([1, 3]);
+    tick(ctx.ticks.election / 2);
+    if (what === 'has reconnected') for (const peer of [1, 3]) ctx.onPeerLost(peer);
+    else ctx.onServing('following');
+    for (const peer of [1, 3]) ctx.reachable.add(peer);
+    const next = new Election(ctx, election.round);
+    next.start();
+    expect(next.vote.leader).toBe(2);
+  });
+
+  it('counts on a peer as soon as it connects', () => {
+    const { election } = lookAmong([1]);
+    election.onPeerUp(3);
+    expect(election.vote.leader).toBe(2);
+  });
+
+  it('does not count the last vote of a peer that has fallen silent', () => {
+    const { ctx, election, receive, tick } = lookAmong([1, 3, 4]);
+    const own = election.vote;
+    receive(1, own);
+    tick(ctx.ticks.election, () => [3, 4].forEach((peer) => receive(peer, SHORTER)));
+    tick(ctx.ticks.settle + 1, () => receive(3, own));
+    expect([election.vote.leader, ctx.transition]).toEqual([2, undefined]);
+  });
+
+  it('holds against a peer only the disconnections since it last served', () => {
+    const { ctx } = lookAmong([5]);
+    const isHeldAgainst = (): boolean => {
+      ctx.onPeerLost(5);
+      return ctx.lostAgain.has(5);
+    };
+    expect([isHeldAgainst(), isHeldAgainst()]).toEqual([false, true]);
+    ctx.waitingSince = ++ctx.now;
+    ctx.onServing('following');
+    expect(isHeldAgainst()).toBe(false);
+  });
+
   it('leaves out its candidate after an election timeout of silence, until it hears it again', () => {
     const { ctx, election, receive, tick } = lookAmong([3]);
     receive(3, of(3, 4, 4, 12));
@@ -253,6 +291,28 @@ describe('rule 3: a server', () => {
     tick(1, receiveAll);
     expect(election.vote.leader).toBe(leader);
   });
+});
+
+it('a server responds to the first vote of each round of a peer, and to no other', () => {
+  const { receive, lastSentTo } = lookAmong([1, 3]);
+  lastSentTo(1);
+  const isAnswered = (round: number): boolean => {
+    receive(1, SHORTER, { round });
+    return lastSentTo(1) !== undefined;
+  };
+  expect([1, 1, 2, 2].map(isAnswered)).toEqual([true, false, true, false]);
+});
+
+it('a server follows a leader that it has abandoned only after three election timeouts', () => {
+  const ctx = createContext();
+  const election = new Election(ctx, 0, undefined, 3);
+  const roles = [3 * ctx.ticks.election - 1, 3 * ctx.ticks.election].map((now) => {
+    ctx.now = now;
+    const vote = of(3, 4, 4, 11);
+    election.onNotification(3, { kind: 'notification', state: 'leading', round: 1, vote, standing: 'voter' });
+    return ctx.transition?.to;
+  });
+  expect(roles).toEqual([undefined, 'following']);
 });
 
 describe('beside a peer of release 0.14, a server', () => {

@@ -171,6 +171,54 @@ describe('after close', () => {
   });
 });
 
+describe('a grace period', () => {
+  const GRACE_MS = 3 * TIMEOUT_MS;
+
+  it('lasts for functions, jobs and all work inside them, and the timeout follows it', async () => {
+    const [plain, term] = [start().task, start({ isOpenEnded: true }).task];
+    const inside = (task: Task, kind?: 'open-ended'): AbortSignal => inTask(task, () => drain.workSignal(kind));
+    const earlier = {
+      function: drain.workSignal(),
+      job: drain.workSignal('job'),
+      handle: drain.workSignal('open-ended'),
+      handleInFunction: inside(plain, 'open-ended'),
+      handleInTerm: inside(term, 'open-ended'),
+    };
+    void drain.close(steps, GRACE_MS);
+    const later = { refused: drain.workSignal(), lateInFunction: inside(plain), lateInTerm: inside(term, 'open-ended') };
+    const signals = Object.entries({ ...earlier, ...later });
+    const live = (): string[] => signals.filter(([, signal]) => !signal.aborted).map(([name]) => name);
+    const graced = ['function', 'job', 'handleInFunction', 'lateInFunction'];
+    expect(live()).toEqual([...graced, 'lateInTerm']);
+    await vi.advanceTimersByTimeAsync(GRACE_MS - 1);
+    expect([live(), drain.isInGrace]).toEqual([graced, true]);
+    await vi.advanceTimersByTimeAsync(1);
+    expect([live(), drain.isInGrace]).toEqual([[], false]);
+    const afterGrace = inside(plain);
+    await vi.advanceTimersByTimeAsync(TIMEOUT_MS - 1);
+    expect([afterGrace.aborted, drain.isOverdue]).toEqual([false, false]);
+    await vi.advanceTimersByTimeAsync(1);
+    expect([afterGrace.aborted, drain.isOverdue]).toEqual([true, true]);
+  });
+
+  it('that a later call has shortened leaves no timer', async () => {
+    const { finish } = start();
+    for (const graceMs of [GRACE_MS, 1]) void drain.close(steps, graceMs);
+    await vi.advanceTimersByTimeAsync(1 + TIMEOUT_MS);
+    void drain.close(steps, 1);
+    await finish();
+    await vi.advanceTimersByTimeAsync(2 * GRACE_MS);
+    expect([steps.onOverdue.mock.calls.length, drain.isOverdue]).toEqual([1, false]);
+  });
+
+  it('ends with the last task', async () => {
+    const { finish } = start();
+    void drain.close(steps, GRACE_MS);
+    await finish();
+    expect([drain.graceOver.aborted, steps.release.mock.calls.length]).toEqual([true, 1]);
+  });
+});
+
 describe('a task that is asked to stop', () => {
   function startStoppable() {
     const report = vi.fn();
