@@ -76,6 +76,14 @@ test.each(['apply', 'import'])('`%s --prune` keeps a fencing token that the inpu
   expect(await site.dump(root)).toEqual({ '.': null, ...contents, 'last/token': String(zxid) });
 });
 
+test('`--prune` keeps the value that a fencing token guards, if the input has only a directory there', async () => {
+  const root = await site.tree({ host: 'a', last: '0' });
+  const { zxid } = await client.get(root);
+  await fencedSet(client, `${root}/last`, '1', zxid);
+  expect((await site.run(['apply', await site.files({ host: 'b', 'last/note': 'a' }), root, '--prune'])).code).toBe(0);
+  expect(await site.dump(root)).toMatchObject({ host: 'b', last: '1', 'last/token': String(zxid) });
+});
+
 test('a later token that is kept may rise after --base', async () => {
   const root = await site.tree({ host: 'a', token: '+8' });
   const file = await exported(await site.tree({ host: 'b', token: '+7' }));

@@ -16,6 +16,7 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { Preemption } from '../../../packages/client-sdk/src/recipes/lock-queue/preemption.ts';
 import { abandonHandles, Cleanup } from '../../support/cleanup.ts';
 import { startServer } from '../../support/cluster.ts';
 import { until } from '../../support/until.ts';
@@ -253,6 +254,18 @@ it.each(['waits', 'has left', 'may have come'])('it does not rejoin if a newer c
   expect(await Promise.race([waiter.end, waiter.started])).toMatchObject({ code: 'LOCK_LOST' });
   // An entry of its own would look like a newer call to the newest.
   expect((await other.exists(path))!.pzxid).toBe(zxid);
+});
+
+it('it does not run if a newer call comes between its check and its rejoin', async () => {
+  await using session = await client.session();
+  const preemption = new Preemption();
+  const join = () => session.create('/raced/lock-', null, { mode: 'ephemeralSequential', parents: true });
+  const afterJoin = ({ path, zxid }: { path: string; zxid: bigint }) =>
+    preemption.afterJoin({ path, czxid: zxid }, '/raced');
+  afterJoin(await join());
+  await preemption.checkRejoin(session, '/raced');
+  await join();
+  await expect(join().then(afterJoin)).rejects.toMatchObject({ code: 'LOCK_LOST' });
 });
 
 it.each([true, false])('one call can choose between preempt and ifAvailable (preempt: %s)', async (isNew) => {
