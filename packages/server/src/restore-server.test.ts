@@ -157,6 +157,20 @@ describe('if the clock cannot put it after a restore that it does not see', () =
     await expect(answer(true)).rejects.toThrow('Waiting 120 s');
   });
 
+  it('is refused before it writes if an old server has started while the question was open', async () => {
+    vi.setSystemTime(THURSDAY_MS);
+    const { other, members } = await twoMembers();
+    const confirmNoRestore = (): Promise<boolean> => {
+      other.response = WITH_DATA;
+      return Promise.resolve(true);
+    };
+    const onProgress = (step: string): void => {
+      if (step.startsWith('Waiting')) throw new Error(step);
+    };
+    const options = resolveOptions({ dataFolder, members, limits: { logSegmentBytes: 1 << 20 } });
+    await expect(restoreResolved(options, { from, onProgress, confirmNoRestore })).rejects.toThrow(other.address);
+  });
+
   it('makes a copy without a warning, and only warns if it does not wait', async () => {
     vi.setSystemTime(THURSDAY_MS);
     expect((await restore({ wait: true, copy: true })).warnings).toEqual([]);

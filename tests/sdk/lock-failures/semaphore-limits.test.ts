@@ -9,6 +9,7 @@ import {
 } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { describe, expect, vi } from 'vitest';
+import { PermitQueue } from '../../../packages/client-sdk/src/recipes/semaphore/permit-queue.ts';
 import { sleep } from '../races/stopped-clock.ts';
 import {
   acquire,
@@ -270,6 +271,20 @@ describe('a raised number', () => {
     stop.abort();
     expect([(await calls.after()).length, await countOf(other, `${path}/permits`)]).toEqual([2, 3]);
   });
+
+  for (const reason of ['a pause', 'a limit that was stored meanwhile', 'an exchange of its own'])
+    test(`is not assumed from a later permit after ${reason}`, async ({ join, other, otherSession, path }) => {
+      const given = reason === 'a pause' ? 0 : 1;
+      await acquire(otherSession, path, 1);
+      const queue = new PermitQueue(await join().client.session(), { call: 'test', path, permits: { default: given } });
+      const entries = await queue.join({ count: 2, data: '' });
+      const first = (await queue.count(entries, given))!;
+      if (reason === 'an exchange of its own')
+        await queue.take({ weight: 1, data: undefined, entries: entries.slice(1), isExtra: false }, first);
+      else await acquire(otherSession, path, 4);
+      if (reason === 'a limit that was stored meanwhile') for (const value of ['4', '']) await other.put(path, value);
+      expect((await queue.count(entries.slice(0, 1), given))!.due).toBeLessThan(1);
+    });
 
   test('is not assumed because an entry ahead has got its permit', async ({ join, otherSession, path }) => {
     const held = await holdAll(otherSession, path, 2);

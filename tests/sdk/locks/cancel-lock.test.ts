@@ -281,6 +281,9 @@ it('refuses options that make no sense', async () => {
     withLock(client, '/a', () => 0, { preempt: true, ifAvailable: true }),
     withPermit(client, '/a', 1, () => 0, { preempt: true } as never),
     cancelLock(client, '/a', { token: 1 } as never),
+    // These would cancel any holder.
+    cancelLock(client, '/a', { fencingToken: 1n } as never),
+    cancelLock(client, '/a', 1n as never),
   ];
   expect(await Promise.allSettled(calls)).toMatchObject(calls.map(() => ({ reason: { code: 'BAD_ARGUMENTS' } })));
 });

@@ -456,6 +456,27 @@ it('the barrier opens although its newest participant gives up without a count',
   await Promise.all([entering, second.enter({ timeoutMs: 1_000 })]);
 });
 
+it('the others count after a while if the newest participant has crashed before them', async ({ admin, sessions }) => {
+  const [only, dead] = [await participant(admin, 1), await admin.session()];
+  const read = sessions[0]!.multiRead.bind(sessions[0]);
+  const reads = vi.spyOn(sessions[0]!, 'multiRead').mockImplementation(async (...given) => {
+    if (reads.mock.calls.length === 1) await addEntry(dead, 'admits');
+    if (reads.mock.calls.length > 10) throw new Error('The participant reads without end.');
+    return read(...given);
+  });
+  await only.enter({ timeoutMs: 1_000 });
+  expect(await admin.exists('/round/open')).toBeDefined();
+});
+
+it('a participant enters if the barrier opens and the others leave during its pause', async ({ admin, sessions }) => {
+  const [late, others] = [await participant(admin), await admin.session()];
+  const [one, two] = [await addEntry(others, 'admits'), await addEntry(others, 'admits')];
+  afterNextRead(sessions[0]!, () =>
+    admin.transaction().create('/round/open', 'admits').delete(one).delete(two).commit(),
+  );
+  expect(await isPending(late.enter())).toBe(false);
+});
+
 describe('if the server refuses watches', () => {
   const it = timedTests({ limits: { watchesPerStreamMax: 1 } });
   async function withoutWatches(client: Client, size: number): Promise<DoubleBarrier> {

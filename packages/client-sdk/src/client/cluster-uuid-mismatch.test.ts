@@ -184,6 +184,15 @@ describe('by calls of their own', () => {
     expect(cluster.hellos.at(-1)?.history).toEqual(second);
   });
 
+  it('a client refuses a cluster that has started empty, and follows its restore', async () => {
+    const { cluster, client } = await start(1);
+    cluster.history = second;
+    cluster.parentHistory = new Uint8Array(0);
+    expect(await failure(client.get('/a'))).toMatchObject({ code: 'CLUSTER_REPLACED' });
+    cluster.parentHistory = first;
+    expect((await client.get('/a')).text()).toBe('one');
+  });
+
   it('a read of what was there at a zxid is over with the data; others are answered from the new ones', async () => {
     const { cluster, client } = await start(1);
     const { stat } = await client.get('/a');

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createContext, zxidOf } from '../testing/sample-core-context.ts';
 import { Election } from './election.ts';
 import { Leader } from './leader/leader.ts';
+import { Learner } from './learner.ts';
 import type { Notification } from './messages.ts';
 
 function voteFor(leader: number): Notification {
@@ -123,5 +124,53 @@ it.each([
     state: 'leading',
     vote: { leader: rival, epoch: 4, zxid: ctx.last },
   });
+  expect(ctx.transition?.to).toBe(role);
+});
+
+it.each<[string, [from: number, vote: number][], string | undefined]>([
+  ['no longer stands', [[3, 0]], 'looking'],
+  [
+    'stands again',
+    [
+      [3, 0],
+      [3, 3],
+    ],
+    undefined,
+  ],
+  ['has lost the vote of another', [[1, 0]], undefined],
+])('a follower gives up its discovery only if the elected server has withdrawn: it %s', (_name, votes, role) => {
+  const ctx = createContext();
+  const learner = new Learner(ctx, 3);
+  for (const [from, leader] of votes) learner.onLooking(from, voteFor(leader));
+  const roles = [ctx.ticks.settle - 1, ctx.ticks.settle].map((now) => {
+    ctx.now = now;
+    learner.onTick();
+    return ctx.transition?.to;
+  });
+  expect(roles).toEqual([undefined, role]);
+});
+
+it('a follower that has begun to synchronize ignores an earlier withdrawal of its leader', () => {
+  const ctx = createContext();
+  const learner = new Learner(ctx, 3);
+  learner.onLooking(3, voteFor(0));
+  learner.onMessage(3, { kind: 'leaderInfo', attempt: learner.attempt, epoch: 5 });
+  ctx.now += ctx.ticks.settle;
+  learner.onTick();
+  expect(ctx.transition).toBeUndefined();
+});
+
+it.each([
+  ['leaves a new leader', 0, 'looking'],
+  ['waits for an established leader', 5, undefined],
+])('a follower %s that falls silent while it synchronizes', (_name, reportedEpoch, role) => {
+  const ctx = createContext();
+  const learner = new Learner(ctx, 3, reportedEpoch);
+  const { attempt } = learner;
+  learner.onMessage(3, { kind: 'leaderInfo', attempt, epoch: 5 });
+  learner.onMessage(3, { kind: 'sync', attempt, mode: 'diff', zxid: ctx.last });
+  learner.onMessage(3, { kind: 'ping', attempt, barrier: 1, committed: ctx.committed });
+  ctx.now += ctx.ticks.election;
+  learner.onTick();
   expect(ctx.transition?.to).toBe(role);
 });

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createContext, takeSent, zxidOf } from '../testing/sample-core-context.ts';
+import { ConsensusCore } from './consensus-core.ts';
 import { CoreContext } from './core-context.ts';
 import { compareVotes, countsFor, Election } from './election.ts';
 import type { Notification, Vote } from './messages.ts';
@@ -301,6 +302,45 @@ it('a server responds to the first vote of each round of a peer, and to no other
     return lastSentTo(1) !== undefined;
   };
   expect([1, 1, 2, 2].map(isAnswered)).toEqual([true, false, true, false]);
+});
+
+it.each([
+  ['has not voted', undefined],
+  ['follows another', 'following'],
+] as const)('a server that defers does not use up that time while its peer %s', (_name, state) => {
+  const ctx = createContext();
+  ctx.lostQuorums = 2;
+  ctx.reachable.add(1);
+  const election = new Election(ctx, 0);
+  const ballot = { kind: 'notification', state: 'looking', round: 1, vote: SHORTER, standing: 'voter' } as const;
+  const voteAfter = (ticks: number, message?: Notification): number => {
+    for (let done = 0; done < ticks; done++, ctx.now++) {
+      if (message !== undefined) election.onNotification(1, message);
+      election.onTick();
+    }
+    return election.vote.leader;
+  };
+  voteAfter(ctx.ticks.election, state && { ...ballot, state, vote: of(3, 4, 4, 10) });
+  expect([voteAfter(ctx.ticks.election - 1, ballot), voteAfter(1, ballot)]).toEqual([0, 2]);
+});
+
+it('a server that has failed to join its leader counts on a peer that answered in the last election', () => {
+  const { options, last, committed } = createContext();
+  const core = new ConsensusCore(options, {
+    acceptedEpoch: 4,
+    currentEpoch: 4,
+    lastZxid: last,
+    committed,
+    damaged: false,
+  });
+  for (const peer of [1, 3]) core.step({ kind: 'peerUp', peer });
+  const message = { kind: 'notification', state: 'looking', round: 1, vote: SHORTER, standing: 'voter' } as const;
+  core.step({ kind: 'message', from: 1, message });
+  core.step({ kind: 'message', from: 3, message: { ...message, state: 'leading', vote: of(3, 4, 4, 11) } });
+  for (let tick = 0; tick < options.ticks.election / 2; tick++) core.step({ kind: 'tick' });
+  expect(core.vote).toBeUndefined();
+  core.step({ kind: 'peerLost', peer: 3 });
+  expect(core.vote?.leader).toBe(2);
 });
 
 it('a server follows a leader that it has abandoned only after three election timeouts', () => {

@@ -184,8 +184,13 @@ describe('a grace period', () => {
       handleInFunction: inside(plain, 'open-ended'),
       handleInTerm: inside(term, 'open-ended'),
     };
+    expect(drain.isInGrace).toBe(false);
     void drain.close(steps, GRACE_MS);
-    const later = { refused: drain.workSignal(), lateInFunction: inside(plain), lateInTerm: inside(term, 'open-ended') };
+    const later = {
+      refused: drain.workSignal(),
+      lateInFunction: inside(plain),
+      lateInTerm: inside(term, 'open-ended'),
+    };
     const signals = Object.entries({ ...earlier, ...later });
     const live = (): string[] => signals.filter(([, signal]) => !signal.aborted).map(([name]) => name);
     const graced = ['function', 'job', 'handleInFunction', 'lateInFunction'];
@@ -201,14 +206,13 @@ describe('a grace period', () => {
     expect([afterGrace.aborted, drain.isOverdue]).toEqual([true, true]);
   });
 
-  it('that a later call has shortened leaves no timer', async () => {
-    const { finish } = start();
+  it('that has been shortened ends once, and does not begin again', async () => {
+    start();
     for (const graceMs of [GRACE_MS, 1]) void drain.close(steps, graceMs);
     await vi.advanceTimersByTimeAsync(1 + TIMEOUT_MS);
     void drain.close(steps, 1);
-    await finish();
     await vi.advanceTimersByTimeAsync(2 * GRACE_MS);
-    expect([steps.onOverdue.mock.calls.length, drain.isOverdue]).toEqual([1, false]);
+    expect(steps.onOverdue).toHaveBeenCalledOnce();
   });
 
   it('ends with the last task', async () => {

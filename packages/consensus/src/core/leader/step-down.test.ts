@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { createContext, zxidOf } from '../../testing/sample-core-context.ts';
-import { blocksQuorum, hasSlowLinks } from './step-down.ts';
+import { blocksQuorum, hasSlowLinks, onFollowerLost, shouldStepDown } from './step-down.ts';
 import { LearnerProgress } from '../learner-progress.ts';
 import { DEFAULT_TICKS } from '../tick-timeouts.ts';
 
@@ -77,4 +77,28 @@ it.each([
   ctx.disk.onServingTick();
   ctx.now = each.seconds * SECOND;
   expect(blocksQuorum(ctx)).toBe(each.stepsDown);
+});
+
+it.each([
+  { isFailed: true, counts: true, left: [1], stepsDown: [false, false, true, false] },
+  { isFailed: false, counts: true, left: [1], stepsDown: [false, false, false, false] },
+  { isFailed: true, counts: false, left: [1], stepsDown: [false, false, false, false] },
+  { isFailed: true, counts: true, left: [1, 3], stepsDown: [false, false, false, false] },
+])('a leader steps down once it has lost a needed follower three times with a failed disk: %j', (each) => {
+  const ctx = createContext({}, { ticks: DEFAULT_TICKS, voters: [1, 2, 3] });
+  const slowLearner = (id: number, counts = true): LearnerProgress => {
+    const learner = Object.assign(new LearnerProgress(id, 1, 'voter', 4, ctx), { ackTicks: 3_600 * SECOND });
+    return Object.defineProperty(learner, 'counts', { value: counts });
+  };
+  ctx.learners = new Map(each.left.map((id) => [id, slowLearner(id)]));
+  const isFailed = vi.spyOn(ctx.disk, 'isFailed', 'get');
+  const afterLoss = (): boolean => {
+    isFailed.mockReturnValue(each.isFailed);
+    onFollowerLost(ctx, slowLearner(3, each.counts));
+    isFailed.mockReturnValue(true);
+    return shouldStepDown(ctx);
+  };
+  const steps = [afterLoss(), afterLoss(), afterLoss()];
+  ctx.onServing('leading');
+  expect([...steps, afterLoss()]).toEqual(each.stepsDown);
 });

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { Code } from '@connectrpc/connect';
+import { Code, ConnectError } from '@connectrpc/connect';
 import { ClusterService, GetRequestSchema, grpcHealthV1, WatchService, ZnodeService } from '@zkl/protocol';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../base/logging/logger.ts';
@@ -132,7 +132,12 @@ it('neither awaits a large body of a refused call, nor decompresses one', async 
 
 it('applies the same rights and size limits to the calls of a direct connection', async () => {
   const { direct, served } = open(reader());
-  const refused = [direct(REMOVE, 1), direct(GET, READ_BYTES_MAX), direct(HEALTH, UNGRANTED_BYTES_MAX), direct(WATCH, 1)];
+  const refused = [
+    direct(REMOVE, 1),
+    direct(GET, READ_BYTES_MAX),
+    direct(HEALTH, UNGRANTED_BYTES_MAX),
+    direct(WATCH, 1),
+  ];
   for (const answer of refused) expect((await answer).kind).not.toBe('answer');
   expect(served).not.toHaveBeenCalled();
   expect((await direct(GET, READ_BYTES_MAX - 10)).kind).toBe('answer');
@@ -168,6 +173,29 @@ it('charges a reply until its stream closes, and cancels the call then', async (
   stream.destroy();
   await nextTurn();
   expect([charged.bufferedBytes, served.mock.calls[0]![1]!.signal.aborted]).toEqual([0, true]);
+});
+
+it.each(['answers', 'fails'])('sends nothing if a service %s after its stream has failed', async (outcome) => {
+  const { start, served } = open();
+  const reply = Promise.withResolvers<object>();
+  served.mockReturnValue(reply.promise);
+  const stream = start(GET, requestOf());
+  const respond = vi.spyOn(stream, 'respond');
+  await nextTurn();
+  stream.destroy(new Error('reset by the client'));
+  if (outcome === 'answers') reply.resolve({});
+  else reply.reject(new ConnectError('refused'));
+  await nextTurn();
+  expect([served.mock.calls.length, respond.mock.calls.length]).toEqual([1, 0]);
+});
+
+it.each([
+  [new ConnectError('refused', Code.PermissionDenied), Code.PermissionDenied],
+  [new Error('a defect'), Code.Internal],
+])('reports the error %s of a service', async (error, status) => {
+  const { start, served } = open();
+  served.mockRejectedValue(error);
+  expect(await start(GET, requestOf()).status).toBe(status);
 });
 
 it('counts an incomplete request until its stream closes', async () => {

@@ -47,6 +47,9 @@ it('keeps fencing tokens within 53 bits for 15 restores', () => {
 
 it.each<[string, number, boolean, 'stays' | 'skips']>([
   ['an hour before', -360, true, 'stays'],
+  ['at the start of the week', -30_240, true, 'stays'],
+  ['whose epoch is just below the range', -30_241, true, 'skips'],
+  ['in the same ten seconds', 0, true, 'stays'],
   ['seconds before', 1, true, 'stays'],
   ['whose elections have overtaken the clock', 61, true, 'skips'],
   ['that may be of another week', -360, false, 'skips'],

@@ -27,3 +27,9 @@ it('keeps asking for copies while pongs arrive steadily, but late', () => {
 it('asks for a copy of every ping while no pong arrives', () => {
   expect(copied(2_000)).toHaveLength(95);
 });
+
+it('ignores the pong for a ping that it has not timed', () => {
+  const pings = new OverduePings();
+  pings.onPong(1);
+  expect(pings.onPing(2)).toBe(false);
+});
