@@ -78,7 +78,7 @@ export interface ChangeEvent {
    *
    * @throws {@link BadArgumentsError} if the watch does not have the option `data`.
    */
-  text(): string;
+  text(this: void): string;
 }
 
 /** A znode in a snapshot. */
@@ -88,7 +88,7 @@ export interface SnapshotNode {
   /** Present if the watch has the option `data`. */
   readonly data?: Uint8Array | null;
   /** See {@link ChangeEvent.text}. */
-  text(): string;
+  text(this: void): string;
 }
 
 /**
@@ -152,7 +152,7 @@ export type WatchStep =
  * closing its session or client. In every other case the loop throws, for example `SESSION_EXPIRED`
  * or a server's error. Starting a watch on a closed client throws `CLIENT_CLOSED`.
  */
-export interface Watch extends AsyncIterable<WatchEvent>, Disposable {
+export interface Watch extends AsyncIterable<WatchEvent>, AsyncDisposable {
   /**
    * All changes up to this zxid have been delivered to the consumer; initially 0n. Pass it as
    * `from` to resume from this position later.

@@ -10,6 +10,10 @@ export const TIMER_MS_MAX = 2_147_483_647;
  */
 export const dispose: typeof Symbol.dispose = Symbol.dispose ?? (Symbol.for('Symbol.dispose') as typeof Symbol.dispose);
 
+/** The same for `await using`. Sessions and holdings do not have the registered symbol. */
+export const asyncDispose: typeof Symbol.asyncDispose =
+  Symbol.asyncDispose ?? (Symbol.for('Symbol.asyncDispose') as typeof Symbol.asyncDispose);
+
 /**
  * Combines several signals and a timeout into one signal. It is aborted with the reason of the
  * first signal that is aborted, or with a `TimeoutError`. It replaces `AbortSignal.timeout` and

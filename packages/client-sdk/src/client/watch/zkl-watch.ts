@@ -8,7 +8,7 @@
 
 import { REPORT_GAPS_INTERVAL_MS, type ChangeType, type WatchOptions as WireOptions } from '@zkl/wire';
 import { promiseTry } from '../../base/promises/promise-try.ts';
-import { dispose } from '../../base/signals/join-signals.ts';
+import { asyncDispose } from '../../base/signals/join-signals.ts';
 import type { Caller } from '../../engine/caller.ts';
 import { deadlineError, attemptsOfRead } from '../../transport/errors/call-failure.ts';
 import { toZxid } from '../../base/zxid.ts';
@@ -167,8 +167,8 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#end(undefined);
   }
 
-  [dispose](): void {
-    this.close();
+  [asyncDispose](): Promise<void> {
+    return Promise.resolve(this.close());
   }
 
   /** Why the watch has ended; undefined while it is active. */
