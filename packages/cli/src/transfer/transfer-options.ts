@@ -1,6 +1,6 @@
 /** The command-line options that decide how a plan is checked and run. */
 import type { OptionSpec } from '../framework/command.ts';
-import { integerIn, zxid } from '../framework/arguments/option-parsers.ts';
+import { integerFlag, zxid } from '../framework/arguments/option-parsers.ts';
 import type { OptionValues } from '../framework/option-values.ts';
 
 /** The `--drop-acls` option of `import`, `cp` and `mv`. */
@@ -24,9 +24,8 @@ export const synchronizeOptions = [
     summary: 'also delete the znodes that the input does not have, except ephemeral ones and what recipes still need',
   },
   {
-    flags: '--max-delete <n>',
+    ...integerFlag('--max-delete <n>', 0, 2 ** 31),
     summary: 'change nothing if --prune would delete or clear more znodes than this',
-    parse: integerIn('--max-delete', 0, 2 ** 31),
   },
   {
     flags: '--force',

@@ -11,37 +11,24 @@ import { formatZxid, hexZxid } from '../../base/format-zxid.ts';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
 import { callOptions, type Context } from '../../framework/context.ts';
-import { duration, integerIn } from '../../framework/arguments/option-parsers.ts';
+import { durationFlag, integerFlag } from '../../framework/arguments/option-parsers.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 /** Larger than the largest log block that any server configuration allows. */
 const LOG_MESSAGE_BYTES_MAX = 128 << 20;
-const parseKeep = integerIn('--keep', 1, 1_000_000);
+const keepFlag = integerFlag('--keep <n>', 1, 1_000_000);
 
 const saveOptions = [
   { flags: '--fresh', summary: 'have the server take a snapshot first, so that the file needs no log' },
-  {
-    flags: '--keep <n>',
-    summary: 'when saving into a directory: number of backups of this cluster to keep',
-    parse: parseKeep,
-  },
+  { ...keepFlag, summary: 'when saving into a directory: number of backups of this cluster to keep' },
 ] as const satisfies readonly OptionSpec[];
 
 const followOptions = [
+  { ...keepFlag, summary: 'number of backups to keep, with the log after them (default: all)' },
+  { ...durationFlag('--every <time>', YEAR_MS), summary: 'interval between full backups (default: 1d)' },
   {
-    flags: '--keep <n>',
-    summary: 'number of backups to keep, with the log after them (default: all)',
-    parse: parseKeep,
-  },
-  {
-    flags: '--every <time>',
-    summary: 'interval between full backups (default: 1d)',
-    parse: duration('--every', YEAR_MS),
-  },
-  {
-    flags: '--every-bytes <n>',
+    ...integerFlag('--every-bytes <n>', 65_536, 2 ** 40),
     summary: 'also save a full backup after this many bytes of log (default: 268435456)',
-    parse: integerIn('--every-bytes', 65_536, 2 ** 40),
   },
 ] as const satisfies readonly OptionSpec[];
 

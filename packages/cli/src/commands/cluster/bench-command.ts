@@ -6,44 +6,22 @@ import { formatTable } from '../../output/table.ts';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
 import type { Context } from '../../framework/context.ts';
-import { consistency, integerIn } from '../../framework/arguments/option-parsers.ts';
+import { consistency, integerFlag } from '../../framework/arguments/option-parsers.ts';
 
 const benchOptions = [
+  { ...integerFlag('--in-flight <n>', 1, 16_384), summary: 'concurrent requests, across all clients (default: 64)' },
   {
-    flags: '--in-flight <n>',
-    summary: 'concurrent requests, across all clients (default: 64)',
-    parse: integerIn('--in-flight', 1, 16_384),
-  },
-  {
-    flags: '--clients <n>',
+    ...integerFlag('--clients <n>', 1, 1_000),
     summary: 'number of clients, each with its own connection (default: 1)',
-    parse: integerIn('--clients', 1, 1_000),
   },
+  { ...integerFlag('--seconds <n>', 1, 86_400), summary: 'duration of the measurement (default: 10)' },
   {
-    flags: '--seconds <n>',
-    summary: 'duration of the measurement (default: 10)',
-    parse: integerIn('--seconds', 1, 86_400),
-  },
-  {
-    flags: '--warmup-seconds <n>',
+    ...integerFlag('--warmup-seconds <n>', 0, 3_600),
     summary: 'duration of the warm-up, which is not measured (default: 2)',
-    parse: integerIn('--warmup-seconds', 0, 3_600),
   },
-  {
-    flags: '--value-bytes <n>',
-    summary: 'size of each value (default: 256)',
-    parse: integerIn('--value-bytes', 0, 16_777_216),
-  },
-  {
-    flags: '--znodes <n>',
-    summary: 'number of znodes to cycle through (default: 1000)',
-    parse: integerIn('--znodes', 1, 100_000),
-  },
-  {
-    flags: '--reads-percent <n>',
-    summary: 'percentage of reads in a mixed load (default: 90)',
-    parse: integerIn('--reads-percent', 1, 99),
-  },
+  { ...integerFlag('--value-bytes <n>', 0, 16_777_216), summary: 'size of each value (default: 256)' },
+  { ...integerFlag('--znodes <n>', 1, 100_000), summary: 'number of znodes to cycle through (default: 1000)' },
+  { ...integerFlag('--reads-percent <n>', 1, 99), summary: 'percentage of reads in a mixed load (default: 90)' },
   {
     flags: '--consistency <level>',
     type: { oneOf: ['linearizable', 'local'] },

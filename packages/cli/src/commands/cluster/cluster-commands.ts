@@ -12,7 +12,7 @@ import { spellHint } from '../../framework/hints/format-suggested-command.ts';
 import { consoleHint } from './console-command.ts';
 import type { Context } from '../../framework/context.ts';
 import { showMembers, unpinFrom } from './member-commands.ts';
-import { integerIn, serverId } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag, integerIn, serverId } from '../../framework/arguments/option-parsers.ts';
 import { showRows } from './connect-command.ts';
 
 /** A row of the table for one member. */
@@ -35,14 +35,12 @@ export const clusterCommands: readonly CommandSpec[] = [
     examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001', 'cluster start --tls'],
     options: [
       {
-        flags: '--size <n>',
+        ...integerFlag('--size <n>', 1, CLUSTER_SIZE_MAX),
         summary: `number of servers: 1 to ${CLUSTER_SIZE_MAX} (default: 3)`,
-        parse: integerIn('--size', 1, CLUSTER_SIZE_MAX),
       },
       {
-        flags: '--port-base <port>',
+        ...integerFlag('--port-base <port>', 1, 65_535),
         summary: 'port of server 1; the others use the next ports (default: any free ports)',
-        parse: integerIn('--port-base', 1, 65_535),
       },
       { flags: '--config <file>', type: 'file', summary: 'zkl-server configuration file for all servers' },
       { flags: '--tls', summary: 'require TLS: creates certificates and a policy; later commands authenticate as ops' },
@@ -142,7 +140,7 @@ export const clusterCommands: readonly CommandSpec[] = [
     examples: ['cluster logs 2', 'cluster logs 2 --lines 200', 'cluster logs 2 --follow'],
     argTypes: ['server'],
     options: [
-      { flags: '--lines <n>', summary: 'number of lines (default: 40)', parse: integerIn('--lines', 1, 100_000) },
+      { ...integerFlag('--lines <n>', 1, 100_000), summary: 'number of lines (default: 40)' },
       { flags: '--follow', summary: 'keep printing new lines until Ctrl-C' },
     ],
     run: async (context, [wanted = ''], options) => {

@@ -4,7 +4,7 @@ import { startConsoleProxy } from '../../console/console-proxy.ts';
 import { CommandError, UsageError } from '../../output/explain-error.ts';
 import { type CommandSpec, defineCommand } from '../../framework/command.ts';
 import { callOptions, type Context } from '../../framework/context.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 
 /** `console`: serves the web console with the credentials of the command line. */
 export const consoleCommand: CommandSpec = defineCommand({
@@ -16,9 +16,7 @@ export const consoleCommand: CommandSpec = defineCommand({
     'certificate or token. It listens on 127.0.0.1 only. Each link that it prints works once, and ' +
     'the browser then stays connected until the command ends.',
   examples: ['console', 'console --port 8080'],
-  options: [
-    { flags: '--port <port>', summary: 'local port (default: any free port)', parse: integerIn('--port', 1, 65_535) },
-  ],
+  options: [{ ...integerFlag('--port <port>', 1, 65_535), summary: 'local port (default: any free port)' }],
   run: (context, _, options) => serve(context, options.port ?? 0),
 });
 

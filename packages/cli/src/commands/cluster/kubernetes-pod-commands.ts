@@ -5,7 +5,7 @@ import { AFTER_FAILURE, removeSurplusPods } from '../../kubernetes/remove-surplu
 import { UsageError } from '../../output/explain-error.ts';
 import { type CommandSpec, defineCommand } from '../../framework/command.ts';
 import { Connection, type Context } from '../../framework/context.ts';
-import { duration } from '../../framework/arguments/option-parsers.ts';
+import { durationFlag } from '../../framework/arguments/option-parsers.ts';
 
 const WAIT_MS = 60_000;
 /** How many of the remaining pods are tried first. They report the other members. */
@@ -32,9 +32,8 @@ const preStopCommand = defineCommand({
     '0, the server stays a member.',
   options: [
     {
-      flags: '--wait <duration>',
+      ...durationFlag('--wait <duration>', 86_400_000),
       summary: "how long to retry; keep it below the pod's grace period (default: 1m)",
-      parse: duration('--wait', 86_400_000),
     },
   ],
   examples: ['kubernetes pre-stop --wait 270s'],

@@ -2,7 +2,7 @@ import { type ClusterLevel, type LevelMember, type LevelPlan } from '@zkl/client
 import { UsageError } from '../../output/explain-error.ts';
 import { type CommandSpec, defineCommand } from '../../framework/command.ts';
 import { callOptions, type Context } from '../../framework/context.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 
 /** The commands for cluster-wide settings: the feature level and the limits. */
 export const levelCommands: readonly CommandSpec[] = [
@@ -50,14 +50,12 @@ export const levelCommands: readonly CommandSpec[] = [
     isWrite: true,
     options: [
       {
-        flags: '--value-bytes-max <bytes>',
+        ...integerFlag('--value-bytes-max <bytes>', 1, 16_777_216),
         summary: "maximum size of a znode's data: 1 to 16,777,216",
-        parse: integerIn('--value-bytes-max', 1, 16_777_216),
       },
       {
-        flags: '--sessions-max <n>',
+        ...integerFlag('--sessions-max <n>', 1, 1_000_000),
         summary: 'maximum number of open sessions: 1 to 1,000,000',
-        parse: integerIn('--sessions-max', 1, 1_000_000),
       },
     ],
     run: async (context, _, options) => {

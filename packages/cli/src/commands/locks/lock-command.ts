@@ -19,20 +19,18 @@ import {
   runHeld,
   withCause,
 } from './run-fenced.ts';
-import { duration, integerIn } from '../../framework/arguments/option-parsers.ts';
+import { durationFlag, integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/command-session.ts';
 
 const lockOptions = [
   { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },
   {
-    flags: '--wait <duration>',
+    ...durationFlag('--wait <duration>', 2 ** 31 - 1, 0),
     summary: 'give up if the lock is still taken after this time; 0: do not wait (default: wait forever)',
-    parse: duration('--wait', 2 ** 31 - 1, 0),
   },
   {
-    flags: '-E, --conflict-exit-code <code>',
+    ...integerFlag('-E, --conflict-exit-code <code>', 0, 255),
     summary: 'exit with this code if --wait gives up because the lock is taken (default: 1)',
-    parse: integerIn('--conflict-exit-code', 0, 255),
   },
   graceOption,
   quietOption,

@@ -3,7 +3,7 @@ import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { CommandError } from '../../output/explain-error.ts';
 import { showError } from '../../output/show-error.ts';
 import type { OptionSpec } from '../../framework/command.ts';
-import { duration } from '../../framework/arguments/option-parsers.ts';
+import { durationFlag } from '../../framework/arguments/option-parsers.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
 import type { Context } from '../../framework/context.ts';
 import type { GuardedCommand } from '../../child-process/guarded-command.ts';
@@ -20,9 +20,8 @@ export const quietOption = {
 
 /** The `--grace` option of `lock` and `schedule`. */
 export const graceOption = {
-  flags: '--grace <duration>',
+  ...durationFlag('--grace <duration>', 12 * 3_600_000, 0),
   summary: 'after SIGTERM, let the command run for this long before forwarding it (default: forward at once)',
-  parse: duration('--grace', 12 * 3_600_000, 0),
 } as const satisfies OptionSpec;
 
 /** Returns the context with a quiet output if `--quiet` was given. */

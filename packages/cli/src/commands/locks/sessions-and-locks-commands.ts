@@ -10,7 +10,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import { spellHint } from '../../framework/hints/format-suggested-command.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
 import { callOptions, timed, type Context } from '../../framework/context.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { cancelLockCommand } from './cancel-lock-command.ts';
 import { printReport } from './print-report.ts';
 import { clientsCommand, endSessionsOf, ipAddress } from './client-commands.ts';
@@ -21,18 +21,13 @@ const FREE_LOCK_HINT =
 const LIMIT_DEFAULT = 1_000;
 const limitOption = (what: string) =>
   ({
-    flags: '--limit <n>',
+    ...integerFlag('--limit <n>', 1, 1_000_000),
     summary: `list at most this many ${what} (default ${LIMIT_DEFAULT})`,
-    parse: integerIn('--limit', 1, 1_000_000),
   }) as const satisfies OptionSpec;
 
 const locksOptions = [
   { flags: '--contended', summary: 'only locks that have waiters' },
-  {
-    flags: '--entries <n>',
-    summary: 'list this many holders and waiters of each lock (default 10)',
-    parse: integerIn('--entries', 1, 250),
-  },
+  { ...integerFlag('--entries <n>', 1, 250), summary: 'list this many holders and waiters of each lock (default 10)' },
   limitOption('locks'),
 ] as const satisfies readonly OptionSpec[];
 

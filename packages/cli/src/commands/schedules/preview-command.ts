@@ -1,7 +1,7 @@
 import { PREVIEW_COUNT_MAX } from '@zkl/client-sdk/internal/tools';
 import { previewSchedule } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand } from '../../framework/command.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { EXIT_OK, UsageError } from '../../output/explain-error.ts';
 import { formatTime } from '../../output/job-tables.ts';
 import { parseTime, showJobNamedLike } from './schedules-commands.ts';
@@ -23,9 +23,8 @@ export const previewCommand: CommandSpec = defineCommand({
   options: [
     { flags: '--time-zone <zone>', summary: 'the IANA time zone of the expression (default: UTC)' },
     {
-      flags: '--count <n>',
+      ...integerFlag('--count <n>', 1, PREVIEW_COUNT_MAX),
       summary: `how many times to show, up to ${PREVIEW_COUNT_MAX} (default: ${COUNT})`,
-      parse: integerIn('--count', 1, PREVIEW_COUNT_MAX),
     },
     { flags: '--after <time>', summary: 'show the times after this one, such as 2027-03-27T12:00:00Z (default: now)' },
   ],

@@ -6,7 +6,7 @@ import { requireProgram } from '../../child-process/user-command.ts';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
 import type { Context } from '../../framework/context.ts';
-import { duration, integerIn } from '../../framework/arguments/option-parsers.ts';
+import { durationFlag, integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { aborted, sessionTimeoutOption } from '../../framework/command-session.ts';
 import { escapeName } from '../../output/format-value.ts';
 import { UsageError } from '../../output/explain-error.ts';
@@ -30,24 +30,17 @@ const scheduleOptions = [
   },
   { flags: '--time-zone <zone>', summary: 'the IANA time zone of the expression (default: UTC)' },
   {
-    flags: '--catch-up <duration>',
+    ...durationFlag('--catch-up <duration>', Number.MAX_SAFE_INTEGER, 1_000),
     summary: 'start no run or retry later than this after its time (default: no limit)',
-    parse: duration('--catch-up', Number.MAX_SAFE_INTEGER, 1_000),
   },
+  { ...integerFlag('--attempts <n>', 1, 1_000), summary: 'how often a run is tried before it has failed (default: 3)' },
   {
-    flags: '--attempts <n>',
-    summary: 'how often a run is tried before it has failed (default: 3)',
-    parse: integerIn('--attempts', 1, 1_000),
-  },
-  {
-    flags: '--retry-delay <duration>',
+    ...durationFlag('--retry-delay <duration>', HOUR_MS, 0),
     summary: 'the delay before the first retry, which doubles up to 1h (default: 5s)',
-    parse: duration('--retry-delay', HOUR_MS, 0),
   },
   {
-    flags: '--run-timeout <duration>',
+    ...durationFlag('--run-timeout <duration>', 24 * DAY_MS),
     summary: 'kill the command after this time, as a failed attempt (default: never)',
-    parse: duration('--run-timeout', 24 * DAY_MS),
   },
   graceOption,
   pathOption,

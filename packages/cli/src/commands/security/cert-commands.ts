@@ -16,15 +16,14 @@ import { hideFromGit } from '../../secrets/hide-from-git.ts';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
 import type { Context } from '../../framework/context.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 
 const CALLER_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
 const daysFlag = (days: number) =>
   ({
-    flags: '--days <n>',
+    ...integerFlag('--days <n>', 1, 36_500),
     summary: `validity period in days (default: ${days})`,
-    parse: integerIn('--days', 1, 36_500),
   }) as const satisfies OptionSpec;
 
 const writeFlags = (days: number) =>

@@ -4,7 +4,7 @@ import { escapeName } from '../../output/format-value.ts';
 import { countOf } from '../../output/stat.ts';
 import { type CommandSpec, defineCommand } from '../../framework/command.ts';
 import { answer, callOptions, timed } from '../../framework/context.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { attribution, readOptions, toReadOptions } from './register-commands.ts';
 
 const BOUNDS = ['countSoft', 'countHard', 'bytesSoft', 'bytesHard'] as const satisfies readonly (keyof Quota)[];
@@ -61,24 +61,20 @@ export const subtreeCommands: readonly CommandSpec[] = [
     isWrite: true,
     options: [
       {
-        flags: '--count-soft <n>',
+        ...integerFlag('--count-soft <n>', 0, Number.MAX_SAFE_INTEGER),
         summary: "soft limit on znodes, including the subtree's root: servers log a warning above it",
-        parse: integerIn('--count-soft', 0, Number.MAX_SAFE_INTEGER),
       },
       {
-        flags: '--count-hard <n>',
+        ...integerFlag('--count-hard <n>', 0, Number.MAX_SAFE_INTEGER),
         summary: "hard limit on znodes, including the subtree's root: writes that exceed it are rejected",
-        parse: integerIn('--count-hard', 0, Number.MAX_SAFE_INTEGER),
       },
       {
-        flags: '--bytes-soft <n>',
+        ...integerFlag('--bytes-soft <n>', 0, Number.MAX_SAFE_INTEGER),
         summary: 'soft limit on bytes of data: servers log a warning above it',
-        parse: integerIn('--bytes-soft', 0, Number.MAX_SAFE_INTEGER),
       },
       {
-        flags: '--bytes-hard <n>',
+        ...integerFlag('--bytes-hard <n>', 0, Number.MAX_SAFE_INTEGER),
         summary: 'hard limit on bytes of data: writes that exceed it are rejected',
-        parse: integerIn('--bytes-hard', 0, Number.MAX_SAFE_INTEGER),
       },
     ],
     run: async (context, [path = ''], options) => {

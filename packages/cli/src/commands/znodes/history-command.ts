@@ -7,17 +7,13 @@ import { historyPath, loadHistory } from '../../shell/history-file.ts';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
 import { callOptions, type Context } from '../../framework/context.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { showBackupHistory } from './backup-history.ts';
 import { readOptions, toReadOptions } from './register-commands.ts';
 import { resolvePath } from '../../framework/arguments/znode-paths.ts';
 
 const historyOptions = [
-  {
-    flags: '--limit <n>',
-    summary: 'maximum number of versions or changes (default: 100)',
-    parse: integerIn('--limit', 1, 10_000),
-  },
+  { ...integerFlag('--limit <n>', 1, 10_000), summary: 'maximum number of versions or changes (default: 100)' },
   {
     flags: '--from <directory>',
     type: 'directory',

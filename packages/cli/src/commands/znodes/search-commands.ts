@@ -2,7 +2,7 @@ import type { Stat } from '@zkl/client-sdk';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
 import { answer, callOptions, type Context } from '../../framework/context.ts';
-import { byteSize, duration, integerIn, glob } from '../../framework/arguments/option-parsers.ts';
+import { byteSize, durationFlag, glob, integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { readOptions, toReadOptions } from './register-commands.ts';
 import { jsonText, escapeName } from '../../output/format-value.ts';
 import { UsageError } from '../../output/explain-error.ts';
@@ -18,16 +18,8 @@ const ZNODE_BYTES = 150;
 const TOP_DEFAULT = 20;
 
 const usageOptions = [
-  {
-    flags: '--depth <n>',
-    summary: 'show subtrees down to this many levels; default 1',
-    parse: integerIn('--depth', 0, 2_048),
-  },
-  {
-    flags: '--top <n>',
-    summary: `show this many of the largest; default ${TOP_DEFAULT}`,
-    parse: integerIn('--top', 1, 100_000),
-  },
+  { ...integerFlag('--depth <n>', 0, 2_048), summary: 'show subtrees down to this many levels; default 1' },
+  { ...integerFlag('--top <n>', 1, 100_000), summary: `show this many of the largest; default ${TOP_DEFAULT}` },
   ...readOptions,
 ] as const satisfies readonly OptionSpec[];
 
@@ -40,9 +32,8 @@ const findOptions = [
     parse: byteSize('--larger-than'),
   },
   {
-    flags: '--older-than <duration>',
+    ...durationFlag('--older-than <duration>', Number.MAX_SAFE_INTEGER, 0),
     summary: 'the data was last written longer ago than this: 10m, 7d',
-    parse: duration('--older-than', Number.MAX_SAFE_INTEGER, 0),
   },
   { flags: '--ephemeral', summary: 'the znode is ephemeral' },
   { flags: '--stat', summary: "also show each znode's version, data length and number of children" },

@@ -4,7 +4,7 @@ import type { Output } from '../../output/output.ts';
 import { countOf, jsonStat } from '../../output/stat.ts';
 import { type CommandSpec, defineCommand } from '../../framework/command.ts';
 import { answer, callOptions, timed } from '../../framework/context.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { OrderedWalk } from './ordered-walk.ts';
 import { attribution, readOptions, toReadOptions } from './register-commands.ts';
 
@@ -23,15 +23,10 @@ export const treeCommand: CommandSpec = defineCommand({
   examples: ['tree', 'tree /app -L 2'],
   argTypes: ['znode'],
   options: [
+    { ...integerFlag('-L, --depth <n>', 1, 10_000), summary: 'show at most this many levels (default: all)' },
     {
-      flags: '-L, --depth <n>',
-      summary: 'show at most this many levels (default: all)',
-      parse: integerIn('--depth', 1, 10_000),
-    },
-    {
-      flags: '--limit <n>',
+      ...integerFlag('--limit <n>', 1, Number.MAX_SAFE_INTEGER),
       summary: `show at most this many znodes (default: ${LIMIT_DEFAULT})`,
-      parse: integerIn('--limit', 1, Number.MAX_SAFE_INTEGER),
     },
     ...readOptions,
   ],

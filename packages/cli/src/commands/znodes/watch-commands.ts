@@ -9,7 +9,7 @@ import type { Style } from '../../output/style.ts';
 import { formatZxid } from '../../base/format-zxid.ts';
 import { type CommandSpec, defineCommand } from '../../framework/command.ts';
 import type { Context } from '../../framework/context.ts';
-import { integerIn, typedZxid } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag, typedZxid } from '../../framework/arguments/option-parsers.ts';
 import { requirePastZxid } from '../../transfer/point-in-time-options.ts';
 import { untilRegistered, type WatchRequest, workWithWatch } from './watch-job.ts';
 import { runOnChanges } from './run-on-changes.ts';
@@ -52,11 +52,7 @@ export const watchCommand: CommandSpec = defineCommand({
     },
     { flags: '--from <zxid>', summary: 'start after this zxid (default: from now on)', parse: typedZxid },
     { flags: '--data', summary: 'also print the new data' },
-    {
-      flags: '--count <n>',
-      summary: 'exit after this many changes',
-      parse: integerIn('--count', 1, Number.MAX_SAFE_INTEGER),
-    },
+    { ...integerFlag('--count <n>', 1, Number.MAX_SAFE_INTEGER), summary: 'exit after this many changes' },
     { flags: '--restart', summary: 'on a change, stop the command if it is still running (SIGTERM), and run it again' },
   ],
   run: async (context, [path = '', ...words], options) => {

@@ -23,9 +23,8 @@ export const conditionOptions = [
     parse: parsers.zxid,
   },
   {
-    flags: '--if-version <n>',
+    ...parsers.integerFlag('--if-version <n>', -1, 2 ** 31 - 1),
     summary: 'fail with BAD_VERSION unless the znode has this version',
-    parse: parsers.integerIn('--if-version', -1, 2 ** 31 - 1),
   },
 ] as const satisfies readonly OptionSpec[];
 

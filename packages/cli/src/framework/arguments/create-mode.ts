@@ -1,14 +1,13 @@
 import type { CreateOptions } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.ts';
 import type { OptionSpec } from '../command.ts';
-import { duration } from './option-parsers.ts';
+import { durationFlag } from './option-parsers.ts';
 import type { OptionValues } from '../option-values.ts';
 
 /** Its value is in milliseconds. */
 export const ttlOption = {
-  flags: '--ttl <duration>',
+  ...durationFlag('--ttl <duration>', 2 ** 40 - 1),
   summary: 'delete it when it has no children and has not been modified for this long',
-  parse: duration('--ttl', 2 ** 40 - 1),
 } as const satisfies OptionSpec;
 
 /** The options of `create` that select the kind of znode. */

@@ -66,6 +66,24 @@ export function duration(name: string, maxMs: number, minMs = 1): (text: string)
   };
 }
 
+/** The flags and the parser of an option, to be spread into its `OptionSpec`. */
+interface NumberFlag<Flags> {
+  readonly flags: Flags;
+  readonly parse: (text: string) => number;
+}
+
+const longNameOf = (flags: string): string => /--[\w-]+/.exec(flags)![0];
+
+/** An option that takes an integer: see {@link integerIn}. */
+export function integerFlag<Flags extends string>(flags: Flags, min: number, max: number): NumberFlag<Flags> {
+  return { flags, parse: integerIn(longNameOf(flags), min, max) };
+}
+
+/** An option that takes a duration: see {@link duration}. */
+export function durationFlag<Flags extends string>(flags: Flags, maxMs: number, minMs?: number): NumberFlag<Flags> {
+  return { flags, parse: duration(longNameOf(flags), maxMs, minMs) };
+}
+
 /** Returns a parser that converts a size (`500`, `100k`, `1.5MiB`) to bytes, or throws. */
 export function byteSize(name: string): (text: string) => number {
   return (text) => {
