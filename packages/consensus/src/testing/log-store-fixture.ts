@@ -1,4 +1,4 @@
-import { expect } from 'vitest';
+import { expect, type TestContext } from 'vitest';
 import { type Block, endOf } from '../core/block.ts';
 import { type Zxid, ZXID_ZERO } from '../core/zxid.ts';
 import type { LogStore, RecoveredLog } from '../node/ports.ts';
@@ -13,6 +13,9 @@ export interface LogStoreData {
   /** Called at the end of each test, after the last store was closed. */
   dispose(): Promise<void>;
 }
+
+/** Defines a test that gets a store of its own, which is empty and open. */
+export type StoreTest = (title: string, run: (fixture: StoreFixture, context: TestContext) => Promise<void>) => void;
 
 /** The storage of one test, and the log store that is currently open on it. */
 export class StoreFixture {
@@ -69,7 +72,7 @@ export class StoreFixture {
     const chunks: Uint8Array[] = [];
     for await (const chunk of reader.chunks) chunks.push(this.#keepsChunks ? chunk : Uint8Array.from(chunk));
     await reader.close();
-    const bytes = joinBytes(chunks);
+    const bytes = Buffer.concat(chunks);
     for (const chunk of chunks) chunk.fill(0);
     expect(bytes.byteLength).toBe(reader.sizeBytes);
     return { zxid: reader.zxid, state: digest(bytes) };
@@ -79,14 +82,4 @@ export class StoreFixture {
     await this.#store?.close();
     await this.#data.dispose();
   }
-}
-
-export function joinBytes(chunks: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.byteLength, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.byteLength;
-  }
-  return bytes;
 }

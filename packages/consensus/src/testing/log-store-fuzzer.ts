@@ -3,7 +3,7 @@ import { type Block, endOf } from '../core/block.ts';
 import { compareZxid, type Zxid, ZXID_ZERO } from '../core/zxid.ts';
 import type { HardState } from '../node/ports.ts';
 import { type ComparableBlock, comparableBlock, digest, pattern, sampleMemberList } from './log-samples.ts';
-import { joinBytes, type StoreFixture } from './log-store-fixture.ts';
+import { type StoreFixture } from './log-store-fixture.ts';
 import { generator } from './log-store-model.ts';
 
 const ODD_VALUES: readonly unknown[] = [0, -1, 1.5, NaN, 2 ** 32, 70_000, '1', null];
@@ -128,7 +128,7 @@ export class MisuseRun {
     if (zxid === last) await saved;
     else if (!(await isAccepted(saved, 'zxid'))) return;
     if (method === 'installSnapshot') [this.#base, this.#log, this.#snapshots] = [zxid, [], []];
-    this.#snapshots.push({ zxid, state: digest(joinBytes(parts)) });
+    this.#snapshots.push({ zxid, state: digest(Buffer.concat(parts)) });
   }
 
   async #changeMetadata(): Promise<void> {

@@ -1,10 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Block } from '../core/block.ts';
-import { endOf } from '../core/block.ts';
+import { endOf, type Block } from '../core/block.ts';
 import { ZXID_ZERO } from '../core/zxid.ts';
 import type { LogRead } from '../node/ports.ts';
 import { comparableBlock, digest, pattern } from './log-samples.ts';
-import { StoreFixture, joinBytes, type LogStoreData } from './log-store-fixture.ts';
+import { StoreFixture, type LogStoreData, type StoreTest } from './log-store-fixture.ts';
 import { MisuseRun } from './log-store-fuzzer.ts';
 import { runRandomOperations } from './log-store-model.ts';
 import { memberListTests } from './member-list-suite.ts';
@@ -30,41 +29,37 @@ export function logStoreSuite(
     afterEach(async () => {
       for (const fixture of started.splice(0)) await fixture.dispose();
     });
-    const start: Start = async () => {
-      const fixture = new StoreFixture(await makeData(), strict);
-      started.push(fixture);
-      await fixture.reopen();
-      return fixture;
-    };
+    const test: StoreTest = (title, run) =>
+      it(title, async (context) => {
+        const fixture = new StoreFixture(await makeData(), strict);
+        started.push(fixture);
+        await fixture.reopen();
+        await run(fixture, context);
+      });
     describe('appending and reading', () => {
-      logTests(start);
-      moreLogTests(start);
+      logTests(test);
+      moreLogTests(test);
     });
-    describe('truncation', () => truncationTests(start));
-    describe('the hard state', () => hardStateTests(start));
+    describe('truncation', () => truncationTests(test));
+    describe('the hard state', () => hardStateTests(test));
     describe('saving snapshots', () => {
-      snapshotTests(start);
-      purgeTests(start);
+      snapshotTests(test);
+      purgeTests(test);
     });
-    describe('installing a snapshot', () => installationTests(start));
-    describe('member lists', () => memberListTests(start));
-    if (strict) describe('called by any program', () => strictTests(start, seeds));
+    describe('installing a snapshot', () => installationTests(test));
+    describe('member lists', () => memberListTests(test));
+    if (strict) describe('called by any program', () => strictTests(test, seeds));
     describe('compared with an in-memory model', () => {
       for (let seed = 1; seed <= seeds; seed += 1) {
-        it(`gives the same results for random operations, seed ${seed}`, async () => {
-          const fixture = await start();
-          await runRandomOperations(seed, fixture);
-        });
+        test(`gives the same results for random operations, seed ${seed}`, (fixture) =>
+          runRandomOperations(seed, fixture));
       }
     });
   });
 }
 
-type Start = () => Promise<StoreFixture>;
-
-function logTests(start: Start): void {
-  it('a new log store has no blocks and no snapshot', async () => {
-    const { recovered, store } = await start();
+function logTests(test: StoreTest): void {
+  test('a new log store has no blocks and no snapshot', async ({ recovered, store }) => {
     expect(recovered).toEqual({
       hardState: { acceptedEpoch: 0, currentEpoch: 0 },
       lastZxid: ZXID_ZERO,
@@ -78,8 +73,7 @@ function logTests(start: Start): void {
     expect(store.bytesSinceSnapshot).toBe(0);
   });
 
-  it('returns the appended blocks, both immediately and after a restart', async () => {
-    const fixture = await start();
+  test('returns the appended blocks, both immediately and after a restart', async (fixture) => {
     const blocks = fixture.maker.several(10, { count: 3, payloadBytes: 100 });
     blocks.push(fixture.maker.next({ epoch: 4, payloadBytes: 0 }), ...fixture.maker.several(5));
     for (const block of blocks.slice(0, 5)) await fixture.append(block);
@@ -92,15 +86,13 @@ function logTests(start: Start): void {
     expect(await fixture.readAll()).toEqual(blocks.map(comparableBlock));
   });
 
-  it('recovers the highest commit point recorded in its blocks', async () => {
-    const fixture = await start();
+  test('recovers the highest commit point recorded in its blocks', async (fixture) => {
     const [first, second] = [fixture.maker.next({ count: 5 }), fixture.maker.next()];
     await fixture.append(first, second);
     expect((await fixture.reopen()).committedZxid).toEqual(endOf(first));
   });
 
-  it('returns about maxBytes of blocks, and at least one block', async () => {
-    const fixture = await start();
+  test('returns about maxBytes of blocks, and at least one block', async (fixture) => {
     await fixture.append(...fixture.maker.several(20, { payloadBytes: 1000 }));
     const size = async (maxBytes: number): Promise<number> => {
       const read = await fixture.store.read(ZXID_ZERO, maxBytes);
@@ -114,9 +106,8 @@ function logTests(start: Start): void {
   });
 }
 
-function moreLogTests(start: Start): void {
-  it('reports the point of divergence for a zxid that is not in the log', async () => {
-    const fixture = await start();
+function moreLogTests(test: StoreTest): void {
+  test('reports the point of divergence for a zxid that is not in the log', async (fixture) => {
     await fixture.append(
       ...fixture.maker.several(3, { count: 10 }),
       ...fixture.maker.several(3, { epoch: 5, count: 10 }),
@@ -132,8 +123,7 @@ function moreLogTests(start: Start): void {
     expect(await diverged(0, 5)).toEqual({ kind: 'diverged', at: ZXID_ZERO });
   });
 
-  it('stores large blocks and large batches of blocks', async () => {
-    const fixture = await start();
+  test('stores large blocks and large batches of blocks', async (fixture) => {
     const blocks = [
       ...fixture.maker.several(2, { payloadBytes: 300_000 }),
       ...fixture.maker.several(50, { payloadBytes: 3_000 }),
@@ -148,9 +138,8 @@ function moreLogTests(start: Start): void {
   });
 }
 
-function truncationTests(start: Start): void {
-  it('removes the blocks after a zxid, and appends from there', async () => {
-    const fixture = await start();
+function truncationTests(test: StoreTest): void {
+  test('removes the blocks after a zxid, and appends from there', async (fixture) => {
     const blocks = fixture.maker.several(6, { count: 2 });
     await fixture.append(...blocks);
     const to = endOf(blocks[2] as Block);
@@ -165,8 +154,7 @@ function truncationTests(start: Start): void {
     expect(await fixture.readAll()).toEqual([...blocks.slice(0, 3), ...after].map(comparableBlock));
   });
 
-  it('truncates, appends and stores the hard state in one write', async () => {
-    const fixture = await start();
+  test('truncates, appends and stores the hard state in one write', async (fixture) => {
     const blocks = fixture.maker.several(4);
     await fixture.append(...blocks);
     fixture.maker.goOnFrom(endOf(blocks[0] as Block));
@@ -182,8 +170,7 @@ function truncationTests(start: Start): void {
     expect(await fixture.readAll()).toEqual([blocks[0] as Block, ...after].map(comparableBlock));
   });
 
-  it('the log can be truncated to nothing repeatedly', async () => {
-    const fixture = await start();
+  test('the log can be truncated to nothing repeatedly', async (fixture) => {
     for (let epoch = 1; epoch <= 5; epoch += 1) {
       fixture.maker.goOnFrom(ZXID_ZERO);
       await fixture.store.write({ truncateTo: ZXID_ZERO, blocks: fixture.maker.several(3, { epoch }) });
@@ -195,8 +182,7 @@ function truncationTests(start: Start): void {
     expect(await fixture.readAll()).toEqual([]);
   });
 
-  it('changes nothing if the zxid is the end of the log', async () => {
-    const fixture = await start();
+  test('changes nothing if the zxid is the end of the log', async (fixture) => {
     const blocks = fixture.maker.several(2);
     await fixture.append(...blocks);
     await fixture.store.write({ truncateTo: fixture.maker.last, blocks: [] });
@@ -204,8 +190,7 @@ function truncationTests(start: Start): void {
     expect(await fixture.readAll()).toEqual(blocks.map(comparableBlock));
   });
 
-  it('truncating the log removes the snapshots after the truncation point', async () => {
-    const fixture = await start();
+  test('truncating the log removes the snapshots after the truncation point', async (fixture) => {
     const blocks = fixture.maker.several(6);
     await fixture.append(...blocks);
     await fixture.store.saveSnapshot(endOf(blocks[1] as Block), [pattern(10, 1)]);
@@ -220,9 +205,8 @@ function truncationTests(start: Start): void {
   });
 }
 
-function hardStateTests(start: Start): void {
-  it('has its last written value after a restart', async () => {
-    const fixture = await start();
+function hardStateTests(test: StoreTest): void {
+  test('has its last written value after a restart', async (fixture) => {
     for (let epoch = 1; epoch <= 5; epoch += 1) {
       const hardState = { acceptedEpoch: epoch * 100, currentEpoch: epoch };
       await fixture.store.write({ blocks: [], hardState });
@@ -231,8 +215,7 @@ function hardStateTests(start: Start): void {
     expect((await fixture.reopen()).hardState).toEqual({ acceptedEpoch: 500, currentEpoch: 5 });
   });
 
-  it('is unaffected by appends, snapshots and truncations', async () => {
-    const fixture = await start();
+  test('is unaffected by appends, snapshots and truncations', async (fixture) => {
     await fixture.store.write({ blocks: [], hardState: { acceptedEpoch: 7, currentEpoch: 6 } });
     const blocks = fixture.maker.several(3);
     await fixture.append(...blocks);
@@ -243,30 +226,27 @@ function hardStateTests(start: Start): void {
   });
 }
 
-function snapshotTests(start: Start): void {
-  it('openSnapshot returns the newest snapshot', async () => {
-    const fixture = await start();
+function snapshotTests(test: StoreTest): void {
+  test('openSnapshot returns the newest snapshot', async (fixture) => {
     const chunks = [pattern(3, 1), new Uint8Array(0), pattern(200_000, 2), pattern(70_000, 3)];
     for (const kind of ['sync', 'async'] as const) {
       await fixture.append(...fixture.maker.several(3));
       const zxid = fixture.maker.last;
       await fixture.store.saveSnapshot(zxid, kind === 'sync' ? chunks : stream(chunks));
-      expect(await fixture.readSnapshot()).toEqual({ zxid, state: digest(joinBytes(chunks)) });
+      expect(await fixture.readSnapshot()).toEqual({ zxid, state: digest(Buffer.concat(chunks)) });
       expect((await fixture.reopen()).snapshotZxid).toEqual(zxid);
-      expect(await fixture.readSnapshot()).toEqual({ zxid, state: digest(joinBytes(chunks)) });
+      expect(await fixture.readSnapshot()).toEqual({ zxid, state: digest(Buffer.concat(chunks)) });
     }
   });
 
-  it('stores a snapshot of an empty state', async () => {
-    const fixture = await start();
+  test('stores a snapshot of an empty state', async (fixture) => {
     await fixture.append(fixture.maker.next());
     await fixture.store.saveSnapshot(fixture.maker.last, []);
     await fixture.reopen();
     expect(await fixture.readSnapshot()).toEqual({ zxid: fixture.maker.last, state: digest(new Uint8Array(0)) });
   });
 
-  it('changes nothing if the stream of chunks fails', async () => {
-    const fixture = await start();
+  test('changes nothing if the stream of chunks fails', async (fixture) => {
     await fixture.append(...fixture.maker.several(3));
     await fixture.store.saveSnapshot({ epoch: 1, counter: 1 }, [pattern(9, 9)]);
     await expect(fixture.store.saveSnapshot(fixture.maker.last, failing([pattern(100_000, 1)]))).rejects.toThrow(
@@ -278,8 +258,7 @@ function snapshotTests(start: Start): void {
     expect((await fixture.readAll({ epoch: 1, counter: 1 })).length).toBe(3);
   });
 
-  it('allows writes and reads while a snapshot is being saved', async () => {
-    const fixture = await start();
+  test('allows writes and reads while a snapshot is being saved', async (fixture) => {
     await fixture.append(...fixture.maker.several(3));
     const zxid = fixture.maker.last;
     async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -297,15 +276,14 @@ function snapshotTests(start: Start): void {
   });
 }
 
-function strictTests(start: Start, seeds: number): void {
+function strictTests(test: StoreTest, seeds: number): void {
   for (let seed = 1; seed <= seeds; seed += 1) {
-    it(`refuses or keeps each call, valid or not, seed ${seed}`, async () => {
-      await new MisuseRun(seed, await start()).run();
+    test(`refuses or keeps each call, valid or not, seed ${seed}`, async (fixture) => {
+      await new MisuseRun(seed, fixture).run();
     });
   }
 
-  it('shares no bytes of a large snapshot with its writer or its reader', async () => {
-    const fixture = await start();
+  test('shares no bytes of a large snapshot with its writer or its reader', async (fixture) => {
     const bytes = pattern(1_200_000, 1);
     const state = digest(bytes);
     const saved = fixture.store.saveSnapshot(ZXID_ZERO, [bytes]);
@@ -314,8 +292,7 @@ function strictTests(start: Start, seeds: number): void {
     expect(await fixture.readSnapshot()).toEqual({ zxid: ZXID_ZERO, state });
   });
 
-  it('restarts from a snapshot beyond the log, unless a truncation has removed it', async () => {
-    const fixture = await start();
+  test('restarts from a snapshot beyond the log, unless a truncation has removed it', async (fixture) => {
     const zxid = { epoch: 1, counter: 5 };
     await fixture.store.saveSnapshot(zxid, [pattern(10, 1)]);
     await fixture.append(fixture.maker.next());
@@ -325,8 +302,7 @@ function strictTests(start: Start, seeds: number): void {
     expect(await fixture.reopen()).toMatchObject({ lastZxid: zxid, snapshotZxid: zxid, damage: undefined });
   });
 
-  it('discards a snapshot whose blocks are truncated while it is being saved', async () => {
-    const fixture = await start();
+  test('discards a snapshot whose blocks are truncated while it is being saved', async (fixture) => {
     await fixture.append(...fixture.maker.several(3));
     async function* chunks(): AsyncGenerator<Uint8Array> {
       await fixture.store.write({ truncateTo: ZXID_ZERO, blocks: [] });
@@ -338,9 +314,8 @@ function strictTests(start: Start, seeds: number): void {
   });
 }
 
-function purgeTests(start: Start): void {
-  it('bytesSinceSnapshot counts the log after the newest snapshot', async () => {
-    const fixture = await start();
+function purgeTests(test: StoreTest): void {
+  test('bytesSinceSnapshot counts the log after the newest snapshot', async (fixture) => {
     await fixture.append(...fixture.maker.several(3, { payloadBytes: 1000 }));
     expect(fixture.store.bytesSinceSnapshot).toBeGreaterThanOrEqual(3000);
     expect(fixture.store.sizeBytes).toBeGreaterThanOrEqual(3000);
@@ -350,8 +325,7 @@ function purgeTests(start: Start): void {
     expect(fixture.store.bytesSinceSnapshot).toBeGreaterThanOrEqual(1000);
   });
 
-  it('never purges the log after the newest snapshot', async () => {
-    const fixture = await start();
+  test('never purges the log after the newest snapshot', async (fixture) => {
     for (let round = 0; round < 10; round += 1) {
       await fixture.append(...fixture.maker.several(20, { payloadBytes: 3_000 }));
       const zxid = fixture.maker.last;
@@ -368,18 +342,17 @@ function purgeTests(start: Start): void {
   });
 }
 
-function installationTests(start: Start): void {
+function installationTests(test: StoreTest): void {
   const zxid = { epoch: 7, counter: 70 };
 
-  it('installing a snapshot replaces the log and all older snapshots', async () => {
-    const fixture = await start();
+  test('installing a snapshot replaces the log and all older snapshots', async (fixture) => {
     await fixture.append(...fixture.maker.several(5));
     await fixture.store.saveSnapshot(fixture.maker.last, [pattern(10, 1)]);
     await fixture.append(...fixture.maker.several(5));
     const chunks = [pattern(100_000, 3), pattern(5, 4)];
     await fixture.store.installSnapshot(zxid, stream(chunks));
     const check = async (): Promise<void> => {
-      expect(await fixture.readSnapshot()).toEqual({ zxid, state: digest(joinBytes(chunks)) });
+      expect(await fixture.readSnapshot()).toEqual({ zxid, state: digest(Buffer.concat(chunks)) });
       expect(await fixture.store.read(zxid, 1000)).toEqual({ kind: 'blocks', blocks: [] });
       expect(await fixture.store.read({ epoch: 1, counter: 5 }, 1000)).toEqual({ kind: 'gone' });
       expect(await fixture.store.read({ epoch: 7, counter: 71 }, 1000)).toEqual({ kind: 'diverged', at: zxid });
@@ -391,8 +364,7 @@ function installationTests(start: Start): void {
     await check();
   });
 
-  it("lets the log continue from the snapshot's zxid", async () => {
-    const fixture = await start();
+  test("lets the log continue from the snapshot's zxid", async (fixture) => {
     await fixture.append(...fixture.maker.several(5));
     await fixture.store.installSnapshot(zxid, stream([pattern(10, 1)]));
     fixture.maker.goOnFrom(zxid);
@@ -404,8 +376,7 @@ function installationTests(start: Start): void {
     expect(await fixture.readAll(zxid)).toEqual(blocks.map(comparableBlock));
   });
 
-  it('accepts a snapshot that is older than the data it replaces', async () => {
-    const fixture = await start();
+  test('accepts a snapshot that is older than the data it replaces', async (fixture) => {
     const blocks = fixture.maker.several(6);
     await fixture.append(...blocks);
     await fixture.store.saveSnapshot(endOf(blocks[3] as Block), [pattern(10, 1)]);
@@ -415,8 +386,7 @@ function installationTests(start: Start): void {
     expect((await fixture.readSnapshot())?.state).toBe(digest(pattern(10, 2)));
   });
 
-  it('changes nothing if the stream of chunks fails', async () => {
-    const fixture = await start();
+  test('changes nothing if the stream of chunks fails', async (fixture) => {
     const blocks = fixture.maker.several(5);
     await fixture.append(...blocks);
     await fixture.store.saveSnapshot(endOf(blocks[1] as Block), [pattern(10, 1)]);

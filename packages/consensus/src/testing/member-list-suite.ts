@@ -1,27 +1,23 @@
-import { expect, it, type TestContext } from 'vitest';
+import { expect } from 'vitest';
 import { endOf, type Block } from '../core/block.ts';
 import type { LoggedMemberList } from '../core/member-list.ts';
 import { ZXID_ZERO } from '../core/zxid.ts';
 import { encodeSnapshotPrefix } from '../node/snapshot/snapshot-prefix.ts';
 import { comparableBlock, digest, pattern, sampleMemberList } from './log-samples.ts';
-import { joinBytes, type StoreFixture } from './log-store-fixture.ts';
+import { type StoreTest } from './log-store-fixture.ts';
 
 /** The part of the log store suite for stores that set `storesMemberLists`. Others skip it. */
-export function memberListTests(startAny: () => Promise<StoreFixture>): void {
-  const start = async (context: TestContext): Promise<StoreFixture> => {
-    const fixture = await startAny();
-    if (fixture.store.storesMemberLists !== true) context.skip();
-    return fixture;
-  };
-  logTests(start);
-  snapshotTests(start);
+export function memberListTests(testAny: StoreTest): void {
+  const test: StoreTest = (title, run) =>
+    testAny(title, (fixture, context) =>
+      fixture.store.storesMemberLists === true ? run(fixture, context) : context.skip(),
+    );
+  logTests(test);
+  snapshotTests(test);
 }
 
-type Start = (context: TestContext) => Promise<StoreFixture>;
-
-function logTests(start: Start): void {
-  it('returns a members block with its list and an empty payload', async (context) => {
-    const fixture = await start(context);
+function logTests(test: StoreTest): void {
+  test('returns a members block with its list and an empty payload', async (fixture) => {
     const blocks = [fixture.maker.next(), fixture.maker.nextMembers(sampleMemberList(3)), fixture.maker.next()];
     await fixture.append(...blocks);
     expect(await fixture.readAll()).toEqual(blocks.map(comparableBlock));
@@ -29,8 +25,7 @@ function logTests(start: Start): void {
     expect(await fixture.readAll()).toEqual(blocks.map(comparableBlock));
   });
 
-  it('recovers the last committed list and all later ones', async (context) => {
-    const fixture = await start(context);
+  test('recovers the last committed list and all later ones', async (fixture) => {
     // Each of these blocks records its predecessor as committed.
     const blocks = [3, 4, 5].map((size) => fixture.maker.nextMembers(sampleMemberList(size)));
     await fixture.append(blocks[0]!);
@@ -39,8 +34,7 @@ function logTests(start: Start): void {
     expect((await fixture.reopen()).memberLists).toEqual(blocks.slice(1).map(loggedIn));
   });
 
-  it('forgets a member list when its block is truncated from the log', async (context) => {
-    const fixture = await start(context);
+  test('forgets a member list when its block is truncated from the log', async (fixture) => {
     const uncommitted = { committedEpoch: 0, committedCounter: 0 };
     const blocks = [3, 4].map((size) => ({ ...fixture.maker.nextMembers(sampleMemberList(size)), ...uncommitted }));
     await fixture.append(...blocks);
@@ -51,9 +45,8 @@ function logTests(start: Start): void {
   });
 }
 
-function snapshotTests(start: Start): void {
-  it('recovers the list of a snapshot, however much of the log was purged', async (context) => {
-    const fixture = await start(context);
+function snapshotTests(test: StoreTest): void {
+  test('recovers the list of a snapshot, however much of the log was purged', async (fixture) => {
     const block = fixture.maker.nextMembers(sampleMemberList(3));
     await fixture.append(block);
     for (let round = 0; round < 4; round++) {
@@ -68,11 +61,10 @@ function snapshotTests(start: Start): void {
     expect((await fixture.reopen()).memberLists).toEqual([block, later].map(loggedIn));
   });
 
-  it('replaces all lists with that of an installed snapshot, and keeps its bytes', async (context) => {
-    const fixture = await start(context);
+  test('replaces all lists with that of an installed snapshot, and keeps its bytes', async (fixture) => {
     await fixture.append(fixture.maker.nextMembers(sampleMemberList(3)));
     const installed = { zxid: { epoch: 2, counter: 0 }, list: sampleMemberList(5) };
-    const bytes = joinBytes([encodeSnapshotPrefix(installed), pattern(100, 1)]);
+    const bytes = Buffer.concat([encodeSnapshotPrefix(installed), pattern(100, 1)]);
     await fixture.store.installSnapshot({ epoch: 2, counter: 9 }, inPieces(bytes));
     expect((await fixture.reopen()).memberLists).toEqual([installed]);
     expect((await fixture.readSnapshot())?.state).toBe(digest(bytes));

@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers';
 import { BlockMaker, type ComparableBlock, comparableBlock, digest, pattern } from '@zkl/consensus/testing';
 import { endOf, type Block, type LogStore, type RecoveredLog, type Zxid } from '@zkl/consensus';
 import { FileLogStore } from '../file-log-store.ts';
@@ -59,9 +60,7 @@ export async function readBlocks(store: LogStore, after: Zxid): Promise<Block[]>
 export async function readSnapshot(store: LogStore): Promise<Contents['snapshot']> {
   const reader = await store.openSnapshot();
   if (reader === undefined) return undefined;
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of reader.chunks) chunks.push(chunk);
-  return { zxid: reader.zxid, state: digest(Buffer.concat(chunks)) };
+  return { zxid: reader.zxid, state: digest(await buffer(reader.chunks)) };
 }
 
 /** Fills a store with several segments, a truncation, two epochs, hard states and two snapshots. */

@@ -1,6 +1,8 @@
-import { request as httpRequest } from 'node:http';
+import { once } from 'node:events';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { connect as http2Connect, type ClientHttp2Session } from 'node:http2';
 import { connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import {
   listenSharedPort,
   type ConnectionRefusal,
@@ -8,6 +10,7 @@ import {
   type SharedPortOptions,
 } from '../api/port/shared-port.ts';
 import type { PortLimits } from '../options/port-limits.ts';
+import { until as poll } from './peer-cluster.ts';
 
 const closers: (() => void | Promise<void>)[] = [];
 
@@ -60,32 +63,13 @@ export function session(port: SharedPort): ClientHttp2Session {
 }
 
 export function get2(client: ClientHttp2Session, path: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const stream = client.request({ ':path': path });
-    let body = '';
-    stream.on('data', (piece: Buffer) => (body += piece.toString()));
-    stream.on('end', () => resolve(body));
-    stream.on('error', reject);
-    stream.end();
-  });
+  return text(client.request({ ':path': path }).end());
 }
 
-export function get1(port: SharedPort, path: string): Promise<{ status: number | undefined; body: string }> {
-  return new Promise((resolve, reject) => {
-    const request = httpRequest({ port: port.address.port, host: '127.0.0.1', path }, (response) => {
-      let body = '';
-      response.on('data', (piece: Buffer) => (body += piece.toString()));
-      response.on('end', () => resolve({ status: response.statusCode, body }));
-    });
-    request.on('error', reject);
-    request.end();
-  });
+export async function get1(port: SharedPort, path: string): Promise<{ status: number | undefined; body: string }> {
+  const request = httpRequest({ port: port.address.port, host: '127.0.0.1', path }).end();
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  return { status: response.statusCode, body: await text(response) };
 }
 
-export async function until(condition: () => boolean): Promise<void> {
-  const endMs = performance.now() + 60_000;
-  while (!condition()) {
-    if (performance.now() > endMs) throw new Error(`timed out waiting until ${condition.toString()}`);
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
-}
+export const until = (condition: () => boolean): Promise<void> => poll(condition, 60_000);

@@ -1,4 +1,5 @@
 import {
+  ByteWriter,
   encodeCommand,
   type Command,
   type CommandTags,
@@ -7,7 +8,6 @@ import {
   type Result,
   type SessionId,
   type TransactionCommand,
-  type WriteGuard,
   type WriteId,
 } from '@zkl/wire';
 import { withQuotaMark } from '@zkl/wire/internal';
@@ -16,12 +16,8 @@ import type { TtlClock } from '../read-result-types.ts';
 import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.ts';
 
 /** A command with its optional tags, as tests pass it to a `Feeder`. */
-export interface Write {
+export interface Write extends CommandTags {
   readonly command: Command;
-  readonly writeId?: WriteId | undefined;
-  readonly session?: SessionId | undefined;
-  readonly ordered?: boolean | undefined;
-  readonly guard?: WriteGuard | undefined;
   readonly keepsQuotas?: boolean | undefined;
 }
 
@@ -32,15 +28,12 @@ export function encodeWrite({ command, keepsQuotas, ...tags }: Write): Uint8Arra
 
 /** Builds a block's payload from encoded writes. */
 function frame(writes: readonly Uint8Array[]): Uint8Array {
-  const payload = new Uint8Array(writes.reduce((sum, bytes) => sum + 4 + bytes.length, 0));
-  const view = new DataView(payload.buffer);
-  let at = 0;
+  const writer = new ByteWriter();
   for (const bytes of writes) {
-    view.setUint32(at, bytes.length, true);
-    payload.set(bytes, at + 4);
-    at += 4 + bytes.length;
+    writer.u32(bytes.length);
+    writer.raw(bytes);
   }
-  return payload;
+  return writer.content().slice();
 }
 
 export function blockOf(writes: readonly Uint8Array[], fields: Partial<CommittedBlock> = {}): CommittedBlock {
@@ -58,6 +51,8 @@ export function blockOf(writes: readonly Uint8Array[], fields: Partial<Committed
 export function bytesOf(text: string): Uint8Array {
   return new Uint8Array([...text].map((character) => character.charCodeAt(0)));
 }
+
+const dataOf = (text: string | null): Uint8Array | null => (text === null ? null : bytesOf(text));
 
 /** A test driver that applies writes to a state machine in consecutive blocks, 1 ms apart. */
 export class Feeder {
@@ -124,21 +119,15 @@ export class Feeder {
   }
 
   create(path: string, data: string | null = '', writeId?: WriteId): Result {
-    return this.apply(
-      { kind: 'create', path, data: data === null ? null : bytesOf(data), mode: 'persistent' },
-      writeId,
-    );
+    return this.apply({ kind: 'create', path, data: dataOf(data), mode: 'persistent' }, writeId);
   }
 
   createSequential(path: string, data: string | null = '', writeId?: WriteId): Result {
-    return this.apply(
-      { kind: 'create', path, data: data === null ? null : bytesOf(data), mode: 'persistentSequential' },
-      writeId,
-    );
+    return this.apply({ kind: 'create', path, data: dataOf(data), mode: 'persistentSequential' }, writeId);
   }
 
   set(path: string, data: string | null, expectedVersion = -1, writeId?: WriteId): Result {
-    return this.apply({ kind: 'set', path, data: data === null ? null : bytesOf(data), expectedVersion }, writeId);
+    return this.apply({ kind: 'set', path, data: dataOf(data), expectedVersion }, writeId);
   }
 
   delete(path: string, expectedVersion = -1, writeId?: WriteId): Result {

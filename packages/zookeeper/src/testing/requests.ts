@@ -58,7 +58,7 @@ function request<T>(op: number, write: RawRequest['write'], read: (body: JuteRea
   return { op, write, read };
 }
 
-function writeAcl(out: JuteWriter, acl: Acl): JuteWriter {
+export function writeAcl(out: JuteWriter, acl: Acl): JuteWriter {
   out.int(acl.length);
   for (const { permissions, scheme, id } of acl) out.int(permissions).text(scheme).text(id);
   return out;

@@ -9,6 +9,7 @@ import { adler32 } from '../import/adler32.ts';
 import type { DataFile } from '../import/data-files.ts';
 import { hex } from '../import/import-error.ts';
 import { DIGEST_VERSION } from '../import/transactions.ts';
+import { writeAcl } from './requests.ts';
 
 export const TIME_MS = Date.UTC(2024, 0, 1);
 
@@ -169,10 +170,4 @@ function header(magic: string): JuteWriter {
 
 function seal(out: JuteWriter): void {
   out.long(adler32(out.bytes, 0, out.length)).text('/');
-}
-
-function writeAcl(out: JuteWriter, acl: Acl): JuteWriter {
-  out.int(acl.length);
-  for (const { permissions, scheme, id } of acl) out.int(permissions).text(scheme).text(id);
-  return out;
 }
