@@ -1,4 +1,4 @@
-import type { ErrorCode, Quota, SessionId, Stat, Zxid, ChildAnswer, NodeRef } from '@zkl/wire';
+import type { ErrorCode, Quota, SessionId, Stat, Zxid, NodeRef, Reply } from '@zkl/wire';
 
 /** The result of a failed read, with a code such as NO_NODE or BAD_ARGUMENTS. */
 export interface ReadError {
@@ -7,18 +7,16 @@ export interface ReadError {
   readonly path: string;
 }
 
-export interface NodeAnswer {
-  readonly kind: 'node';
-  /** A copy of the znode's data, which the caller may keep. */
-  readonly data: Uint8Array | null;
-  readonly stat: Stat;
-}
+/** A read's reply without the zxid. Its bytes are copies, which the caller may keep. */
+type Answer<Kind extends Reply['kind']> = Omit<Extract<Reply, { kind: Kind }>, 'zxid'>;
 
-export interface ExistsAnswer {
-  readonly kind: 'exists';
-  /** The znode's stat, or undefined if the znode does not exist. */
-  readonly stat: Stat | undefined;
-}
+export type NodeAnswer = Answer<'node'>;
+export type ExistsAnswer = Answer<'exists'>;
+/** The children are sorted by the UTF-8 bytes of their names. */
+export type ChildrenAnswer = Answer<'children'>;
+export type RegisterAnswer = Omit<Answer<'register'>, 'kind'>;
+export type CountAnswer = Answer<'count'>;
+export type QuotaAnswer = Answer<'quota'>;
 
 export interface ChildrenOptions {
   /**
@@ -35,28 +33,6 @@ export interface ChildrenOptions {
   readonly maxBytes?: number | undefined;
   readonly withStat?: boolean | undefined;
   readonly withData?: boolean | undefined;
-}
-
-export interface ChildrenAnswer {
-  readonly kind: 'children';
-  /** The children, sorted by the UTF-8 bytes of their names. */
-  readonly children: readonly ChildAnswer[];
-  /** True if the znode has more children after this page. */
-  readonly more: boolean;
-  /** The stat of the parent znode. */
-  readonly stat: Stat;
-}
-
-export interface RegisterAnswer {
-  /** A copy of the value, or undefined if the register has never been written. */
-  readonly value: Uint8Array | undefined;
-  /** The register's version, or 0 if it has never been written. */
-  readonly version: number;
-  /** The zxid of the write that stored the value, or zero if there was none. */
-  readonly mzxid: Zxid;
-  /** How often clients have guessed the register's value. `hits` counts the correct guesses. */
-  readonly guesses: number;
-  readonly hits: number;
 }
 
 export interface SessionAnswer {
@@ -94,21 +70,6 @@ export interface TtlClock {
 export interface NamedReap {
   readonly requestId: number;
   readonly zxid: Zxid;
-}
-
-export interface CountAnswer {
-  readonly kind: 'count';
-  /** The number of descendants, not including the znode itself. */
-  readonly count: number;
-}
-
-export interface QuotaAnswer {
-  readonly kind: 'quota';
-  /** The znode's quota. Undefined if it has none, in which case the usage is 0. */
-  readonly quota: Quota | undefined;
-  /** The number of znodes in the subtree, including its root. `bytes` is the size of their data. */
-  readonly count: number;
-  readonly bytes: number;
 }
 
 /** A subtree that exceeds a soft limit of its quota, and its usage. */

@@ -29,7 +29,7 @@ export {
   type CallStart,
 } from './frames/call-frames.ts';
 export { FrameCutter } from './frames/frame-cutter.ts';
-export { encodeCommand, isValidWriteId, type CommandTags } from './commands/command-codec.ts';
+export { encodeCommand, type CommandTags } from './commands/command-codec.ts';
 export { decodeCommand, type DecodedCommand } from './commands/command-decoder.ts';
 export {
   createsParents,
@@ -84,8 +84,6 @@ export {
   type DeleteCommand,
   type NodeRef,
   type Quota,
-  type RegisterGuessCommand,
-  type RegisterWriteCommand,
   type SessionCheckpoint,
   type SetAclCommand,
   type SetCommand,
@@ -112,7 +110,6 @@ export {
   ERROR_CODES_EDITION,
   ERROR_CODE_NAMES,
   type ErrorCode,
-  type ErrorCodeEntry,
   type ErrorOutcome,
 } from './error-codes.ts';
 export {
@@ -187,8 +184,6 @@ export {
   QUERY_REGISTER,
   SCOPE_CHILDREN,
   SCOPE_NODE,
-  TYPE_DELETED,
-  TYPE_SET,
   WITH_DATA,
   WITH_PREVIOUS_DATA,
   WITH_SNAPSHOT,
@@ -223,21 +218,8 @@ export {
 export { decodeResult, encodeResult, writeResult } from './replies/result-codec.ts';
 export { ResultEncoder } from './replies/result-encoder.ts';
 export { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './replies/pack-set-result.ts';
-export type {
-  CreatedResult,
-  DeletedResult,
-  ErrorResult,
-  GuessedResult,
-  OperationResult,
-  RegisterWrittenResult,
-  Result,
-  SetResult,
-  TransactionResult,
-} from './replies/results.ts';
+export type { ErrorResult, OperationResult, Result, TransactionResult } from './replies/results.ts';
 export {
-  KIND_NAME_HISTORY,
-  KIND_PLAN_LEVEL,
-  KIND_RAISE_LEVEL,
   KIND_SET_LIMITS,
   type ClusterLimits,
   type HistoryName,

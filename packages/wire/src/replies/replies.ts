@@ -52,8 +52,10 @@ export interface RegisterReply extends At {
   readonly kind: 'register';
   /** Undefined if the register has never been written. */
   readonly value: Uint8Array | undefined;
+  /** Like `mzxid`, zero if the register has never been written. */
   readonly version: number;
   readonly mzxid: Zxid;
+  /** How often clients have guessed the value. `hits` counts the correct guesses. */
   readonly guesses: number;
   readonly hits: number;
 }
