@@ -64,7 +64,7 @@ function snapshotTests(test: StoreTest): void {
   test('replaces all lists with that of an installed snapshot, and keeps its bytes', async (fixture) => {
     await fixture.append(fixture.maker.nextMembers(sampleMemberList(3)));
     const installed = { zxid: { epoch: 2, counter: 0 }, list: sampleMemberList(5) };
-    const bytes = Buffer.concat([encodeSnapshotPrefix(installed), pattern(100, 1)]);
+    const bytes = Uint8Array.from([...encodeSnapshotPrefix(installed), ...pattern(100, 1)]);
     await fixture.store.installSnapshot({ epoch: 2, counter: 9 }, inPieces(bytes));
     expect((await fixture.reopen()).memberLists).toEqual([installed]);
     expect((await fixture.readSnapshot())?.state).toBe(digest(bytes));
