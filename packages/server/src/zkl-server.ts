@@ -1,15 +1,11 @@
 import type { Client } from '@zkl/client-sdk';
 import type { ServerStatus } from './api/services/cluster-service.ts';
 import type { ApplicationLogger } from './base/logging/application-logger.ts';
-import type { Logger } from './base/logging/logger.ts';
 import type { ServerError } from './base/errors/server-error.ts';
 import { EmbeddedClients, type EmbeddedClientOptions } from './embedded/embedded-clients.ts';
 import type { ServerBackend } from './embedded/server-backend.ts';
-import { LocalServer } from './lifecycle/local-server.ts';
 import type { MemberAddress } from './options/parse-member-addresses.ts';
-import type { ServerOptions } from './options/resolve-options.ts';
 import type { ResyncOptions } from './replica/resync.ts';
-import type { ServerDependencies } from './compose/server-dependencies.ts';
 import { checkSetupArguments } from './base/reject-misplaced-arguments.ts';
 
 /** Options of `ZklServer.stop`. */
@@ -43,15 +39,6 @@ export class ZklServer implements AsyncDisposable {
   /** @internal */
   static of(backend: ServerBackend, clientLogger?: ApplicationLogger, onStop?: () => void): ZklServer {
     return new ZklServer(backend, clientLogger, onStop);
-  }
-
-  /**
-   * Starts a server in this process from resolved options.
-   *
-   * @internal
-   */
-  static async start(options: ServerOptions, logger: Logger, dependencies?: ServerDependencies): Promise<ZklServer> {
-    return new ZklServer(await LocalServer.start(options, logger, dependencies));
   }
 
   /** The listening address, with the real port if port 0 was configured. */

@@ -4,6 +4,7 @@ import { resolveOptions } from '../options/resolve-options.ts';
 import type { ServerDependencies } from '../compose/server-dependencies.ts';
 import { ZklServer } from '../zkl-server.ts';
 import { adaptLogger } from '../base/logging/application-logger.ts';
+import { LocalServer } from '../lifecycle/local-server.ts';
 
 export type { CreateServerOptions } from '../create-server.ts';
 export { refusalOf, type CallAnswer, type RpcCalls } from '../api/rpc/rpc-call-dispatch.ts';
@@ -31,5 +32,5 @@ export async function createServerIn(
   const { logger, ...input } = options;
   const chosen = logger === undefined || logger === false ? silentLogger : adaptLogger(logger);
   const settled = resolveOptions(input);
-  return ZklServer.start(dependencies.settle?.(settled) ?? settled, chosen, dependencies);
+  return ZklServer.of(await LocalServer.start(dependencies.settle?.(settled) ?? settled, chosen, dependencies));
 }
