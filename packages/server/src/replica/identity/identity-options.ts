@@ -1,25 +1,15 @@
-import type { ConsensusNode, LogStore, NodeStatus } from '@zkl/consensus';
-import type { ZnodeStateMachine } from '@zkl/state-machine';
+import type { ConsensusNode, NodeStatus } from '@zkl/consensus';
 import type { ServerError } from '../../base/errors/server-error.ts';
-import type { Logger } from '../../base/logging/logger.ts';
-import type { ServerOptions } from '../../options/resolve-options.ts';
 import type { StatePoint } from '../../peer/messages/digest-codec.ts';
 import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.ts';
-import type { Membership } from '../membership.ts';
+import type { ReplicaCore } from '../replica-core.ts';
 import type { ResyncOptions } from '../resync.ts';
 import type { IdentityDelays } from './mismatch-delays.ts';
 
 /** What `ClusterIdentity` needs from the rest of the server. */
-export interface ClusterIdentityOptions {
-  readonly options: ServerOptions;
-  readonly logger: Logger;
-  readonly logStore: LogStore;
-  readonly membership: Membership;
-  readonly state: ZnodeStateMachine;
+export interface ClusterIdentityOptions extends Omit<ReplicaCore, 'node' | 'transport'> {
   /** Recent digests of the state, oldest first. */
   readonly digests: () => readonly StatePoint[];
-  /** The highest feature level that this release supports. */
-  readonly levelMax: number;
   /** The launcher sets `initialClusterState: existing` at the next start. Default: false. */
   readonly restartsAsExisting?: boolean;
   readonly delays?: IdentityDelays | undefined;
