@@ -1,5 +1,5 @@
 import { type CommandSpec, defineCommand } from '../../framework/command.ts';
-import { integerIn } from '../../framework/arguments/option-parsers.ts';
+import { integerFlag } from '../../framework/arguments/option-parsers.ts';
 import { dropAcls } from '../../transfer/transfer-options.ts';
 import { limitHeapGrowth } from './limit-heap-growth.ts';
 
@@ -38,11 +38,7 @@ export const undoCommand: CommandSpec = defineCommand({
       summary:
         'take the earlier state from a backup file, a directory of `backup follow`, or a copy of a data directory',
     },
-    {
-      flags: '--limit <n>',
-      parse: integerIn('--limit', 1, 10_000),
-      summary: 'list this many changes, also repeated ones (default: 20)',
-    },
+    { ...integerFlag('--limit <n>', 1, 10_000), summary: 'list this many changes, also repeated ones (default: 20)' },
     { flags: '--dry-run', summary: 'print the differences, and change nothing' },
     { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },
     { ...dropAcls, summary: 'restore znodes that had a ZooKeeper ACL, although they will have none' },

@@ -5,22 +5,16 @@ import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.ts'
 
 /** Connects a `ClusterIdentity` to the consensus node and the transport. */
 export function composeIdentity(
-  { options, logger, logStore, membership, state, levelMax, node, transport }: ReplicaCore,
+  core: ReplicaCore,
   dependencies: Pick<
     ClusterIdentityOptions,
     'delays' | 'digests' | 'onConflict' | 'onFatal' | 'restartsAsExisting' | 'resync'
   >,
 ): ClusterIdentity {
+  const { node, transport } = core;
   const identity = new ClusterIdentity({
+    ...core,
     ...dependencies,
-    options,
-    logger,
-    logStore,
-    membership,
-    state,
-    levelMax,
-    node,
-    transport,
     status: () => (node.isTakingPart ? node.status : undefined),
   });
   node.onStatus((status) => identity.onStatus(status));
