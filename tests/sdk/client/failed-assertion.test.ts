@@ -60,7 +60,7 @@ it('a failed assertion ends all that its client does, and nothing else', async (
   const leading = failure(lead());
   const announcement = new PersistentEphemeral(client, '/announced');
   await announcement.ready;
-  await schedule(client, 'yearly', { cron: '0 0 1 1 *' }, () => undefined);
+  await schedule(client, 'yearly', { cron: '0 0 1 1 *' }, () => undefined).ready;
   const waiting = failure(withLock(client, '/handle', () => undefined));
   const watching = failure(client.watch('/unchanged').forEach(() => undefined));
   await until(async () => signals.length === 4 && (await client.exists('/handle'))?.numChildren === 2);
