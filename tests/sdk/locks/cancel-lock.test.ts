@@ -263,6 +263,7 @@ it('it does not run if a newer call comes between its check and its rejoin', asy
   const afterJoin = ({ path, zxid }: { path: string; zxid: bigint }) =>
     preemption.afterJoin({ path, czxid: zxid }, '/raced');
   afterJoin(await join());
+  await expect(preemption.checkRejoin(session, '/deleted')).rejects.toMatchObject({ code: 'LOCK_LOST' });
   await preemption.checkRejoin(session, '/raced');
   await join();
   await expect(join().then(afterJoin)).rejects.toMatchObject({ code: 'LOCK_LOST' });

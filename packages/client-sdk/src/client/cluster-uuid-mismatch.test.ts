@@ -134,11 +134,11 @@ describe('over the stream', () => {
 });
 
 describe('by calls of their own', () => {
-  async function start(size: number) {
+  async function start(size: number, options: { discover?: boolean } = {}) {
     const cluster = await TestCluster.start(size);
     ended.push(() => cluster[Symbol.asyncDispose]());
     cluster.history = first;
-    const client = createClient({ endpoints: cluster.endpoints, stream: false, ...PATIENT });
+    const client = createClient({ endpoints: cluster.endpoints, stream: false, ...PATIENT, ...options });
     const changes = tellingOf(client);
     await client.create('/a', 'one');
     cluster.parentHistory = ancestor;
@@ -185,12 +185,13 @@ describe('by calls of their own', () => {
   });
 
   it('a client refuses a cluster that has started empty, and follows its restore', async () => {
-    const { cluster, client } = await start(1);
+    const { cluster, client, changes } = await start(1, { discover: false });
     cluster.history = second;
     cluster.parentHistory = new Uint8Array(0);
-    expect(await failure(client.get('/a'))).toMatchObject({ code: 'CLUSTER_REPLACED' });
+    expect(await failure(client.cluster.members())).toMatchObject({ code: 'CLUSTER_REPLACED' });
     cluster.parentHistory = first;
-    expect((await client.get('/a')).text()).toBe('one');
+    await client.cluster.members();
+    expect(changes).toEqual(changed('restored'));
   });
 
   it('a read of what was there at a zxid is over with the data; others are answered from the new ones', async () => {
