@@ -8,6 +8,7 @@
  * not `node:timers/promises`.
  */
 import { afterAll, beforeAll, vi } from 'vitest';
+import { fakeClock } from './fake-clock.ts';
 
 // Tests name files by their paths from the root, wherever vitest was started.
 process.chdir(`${import.meta.dirname}/../..`);
@@ -17,11 +18,7 @@ delete process.env['FORCE_COLOR'];
 // eslint-disable-next-line no-empty-pattern -- vitest requires a pattern as the first parameter.
 beforeAll(({}, file) => {
   if (file.tags?.includes('stepped-clock') !== true) return;
-  vi.useFakeTimers({
-    toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'],
-    shouldAdvanceTime: true,
-    advanceTimeDelta: 1,
-  });
+  fakeClock({ shouldAdvanceTime: true, advanceTimeDelta: 1 });
 });
 
 // The next file may run in the same process.

@@ -5,13 +5,14 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { vi } from 'vitest';
+import { fakeClock } from '../../../tools/testing/fake-clock.ts';
 import { PATIENCE_MS } from '../../support/until.ts';
 
 const TICK_MS = 5;
 const ITERATIONS_MAX = 10_000;
 
 export function stopClock(): void {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'] });
+  fakeClock();
   hashSynchronously();
 }
 
