@@ -46,7 +46,7 @@ describe('the options from the environment', () => {
 
   it('do not replace an argument that is undefined by mistake', () => {
     expect(() => createClient(undefined)).toThrow('needs a connection string');
-    expect(() => createClient({ endpoints: undefined } as never)).toThrow('endpoints is not a valid array');
+    expect(() => createClient({ endpoints: undefined } as never)).toThrow('Invalid endpoints: undefined');
   });
 });
 

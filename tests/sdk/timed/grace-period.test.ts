@@ -184,7 +184,8 @@ it('close refuses an invalid graceMs, and leaves the client open', async ({ admi
 
 it('close can be a listener, and reports only what looks like a grace period', async ({ client, logged }) => {
   const events = ['SIGTERM', 1, 0xc0000005, null, new Event('abort'), new Error('failed'), { timeoutMs: 5 }];
-  const mistakes = [30_000, { grace: 5 }];
+  // Not every build of Node.js has Temporal.
+  const mistakes = [30_000, { grace: 5 }, { [Symbol.toStringTag]: 'Temporal.Duration' }];
   for (const value of [...events, { graceMs: undefined }, ...mistakes]) {
     const closing = client();
     const running = zkl.withLock(closing, '/lock', ENDLESS).catch(vi.fn());

@@ -28,7 +28,8 @@ export function graceMsOf(
 ): number | undefined {
   const given: CloseOptions = typeof options === 'object' && options !== null ? options : {};
   if (given.graceMs !== undefined) return integerOption('graceMs', given.graceMs, 0, GRACE_MS_MAX, 0);
-  const isTime = typeof options === 'number' && options >= 1_000 && options <= GRACE_MS_MAX;
+  const isTemporal = Object.prototype.toString.call(options).startsWith('[object Temporal.');
+  const isTime = isTemporal || (typeof options === 'number' && options >= 1_000 && options <= GRACE_MS_MAX);
   const ignored = isTime ? options : Object.keys(given).find((name) => name !== 'graceMs' && /^grace/i.test(name));
   if (ignored !== undefined)
     diagnostics?.report(

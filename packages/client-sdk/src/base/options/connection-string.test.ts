@@ -141,10 +141,10 @@ describe('options', () => {
   it.each<[unknown, string]>([
     [undefined, 'needs a connection string or options'],
     [null, 'needs a connection string or options'],
-    [{}, 'not a valid array of endpoints'],
-    [{ endpoints: [] }, 'not a valid array of endpoints'],
+    [{}, 'Invalid endpoints: undefined'],
+    [{ endpoints: [] }, 'Invalid endpoints: an array of length 0'],
     [{ endpoints: 'h:1?timeoutMs=0' }, 'timeoutMs'],
-    [{ endpoints: Array.from({ length: 65 }, (_, i) => `h:${i + 1}`) }, 'not a valid array of endpoints'],
+    [{ endpoints: Array.from({ length: 65 }, (_, i) => `h:${i + 1}`) }, 'an array of length 65'],
     [{ endpoints: [5] }, 'is not an endpoint'],
     [{ endpoints: [''] }, 'names no server'],
     [{ endpoints: ['h:1'], retries: 3 }, 'no option "retries"'],

@@ -17,3 +17,13 @@ test.each([
   }
   expect(waits).toEqual(reported);
 });
+
+test('a flood of default warnings is cut off, and hides no other event', () => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const events: string[] = [];
+  const diagnostics = new Diagnostics(undefined, 10_000, (_message, event) => events.push(event));
+  for (let flag = 0; flag < 150; flag += 1) diagnostics.report({ event: 'invalid_data' }, `Flag ${flag} is invalid`);
+  diagnostics.report({ event: 'callback_failed' }, 'The callback failed');
+  expect(events).toEqual([...Array.from({ length: 100 }, () => 'invalid_data'), 'callback_failed']);
+});

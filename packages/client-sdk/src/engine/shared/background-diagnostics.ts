@@ -19,7 +19,7 @@ export type DefaultWarning = (message: string, event: string, cause: unknown) =>
 const RETRIED_CURRENT_MS = 2_000;
 /** A default warning is not repeated within this time, in milliseconds. */
 const WARNING_QUIET_MS = 60_000;
-/** The most distinct default warnings within that time. */
+/** The most distinct default warnings within that time. It is per event: a flood hides no other. */
 const WARNINGS_MAX = 100;
 
 /** The error that describes a failure of a stream. */
@@ -36,8 +36,8 @@ export class Diagnostics {
   /** Ends the client after a failed assertion. */
   onFailedAssertion: ((failure: ZklError) => unknown) | undefined;
   readonly #logger: LoggerAdapter | undefined;
-  /** The recent default warnings, oldest first, with their times. */
-  readonly #warnedAtMs = new Map<string, number>();
+  /** The recent default warnings of each event, oldest first, with their times. */
+  readonly #warnedAtMs = new Map<string, Map<string, number>>();
   readonly #defaultWarning: DefaultWarning | undefined;
   /** The streams that are needed and not served, each with the time of its first failure. */
   readonly #failing = new Map<object, number>();
@@ -201,9 +201,10 @@ export class Diagnostics {
 
   #warnOnce(event: string, key: string, what: string, cause: unknown): void {
     const nowMs = performance.now();
-    for (const [old, atMs] of this.#warnedAtMs) if (nowMs - atMs >= WARNING_QUIET_MS) this.#warnedAtMs.delete(old);
-    if (this.#warnedAtMs.has(key) || this.#warnedAtMs.size >= WARNINGS_MAX) return;
-    this.#warnedAtMs.set(key, nowMs);
+    const recent = this.#warnedAtMs.get(event) ?? new Map<string, number>();
+    for (const [old, atMs] of recent) if (nowMs - atMs >= WARNING_QUIET_MS) recent.delete(old);
+    if (recent.has(key) || recent.size >= WARNINGS_MAX) return;
+    this.#warnedAtMs.set(event, recent.set(key, nowMs));
     this.#defaultWarning?.(withCause(what, cause), event, cause);
   }
 }

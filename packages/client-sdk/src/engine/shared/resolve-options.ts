@@ -169,8 +169,8 @@ export function requireServerId(name: string, value: unknown): number {
 function resolveEndpoints(endpoints: unknown, protocol?: 'http:' | 'https:'): readonly EndpointAddress[] {
   if (!Array.isArray(endpoints) || endpoints.length === 0 || endpoints.length > ENDPOINTS_MAX) {
     throw badArguments(
-      'endpoints is not a valid array of endpoints',
-      `Pass 1 to ${ENDPOINTS_MAX} addresses, such as '127.0.0.1:7001'`,
+      `Invalid endpoints: ${describeValue(endpoints)}`,
+      `Pass a string such as 'host:7001,host:7002', or an array of 1 to ${ENDPOINTS_MAX} addresses`,
     );
   }
   // Splitting an empty environment variable at commas yields one empty string.
