@@ -107,6 +107,15 @@ describe('a connection string as endpoints', () => {
     });
   });
 
+  it('keeps the TLS options of its query that the option tls does not set', () => {
+    const endpoints = 'zkls://a:1?caFile=ca.pem&serverName=a';
+    const tls = { caFile: undefined, serverName: 'b' };
+    expect(expandString({ endpoints, tls }, parseNodeString)).toMatchObject({
+      tls: { caFile: 'ca.pem', serverName: 'b' },
+    });
+    expect(() => createClient({ endpoints, tls: true as never })).toThrow('Invalid tls');
+  });
+
   it('reads no variable, and an empty one is refused', async () => {
     vi.stubEnv('ZKL_TOKEN_FILE', 'no-such-file');
     await createClient({ endpoints: 'zkl://127.0.0.1:1', timeoutMs: 5 }).close();

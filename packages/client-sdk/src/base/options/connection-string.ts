@@ -91,8 +91,12 @@ export function overrideOptions(parsed: object, options: object): object {
 /** Parses a connection string that is the argument of `createClient`, or its `endpoints`. */
 export function expandString(input: unknown, parse: (text: string) => object): unknown {
   if (typeof input === 'string') return parse(input);
-  const { endpoints, ...others } = Object(input) as { readonly endpoints?: unknown };
-  return typeof endpoints === 'string' ? overrideOptions(parse(endpoints), others) : input;
+  const { endpoints, ...others } = Object(input) as { readonly endpoints?: unknown; tls?: unknown };
+  if (typeof endpoints !== 'string') return input;
+  const parsed: { readonly tls?: object } = parse(endpoints);
+  // Without the query's `caFile`, the client would trust every public CA.
+  if (parsed.tls && others.tls && typeof others.tls === 'object') others.tls = overrideOptions(parsed.tls, others.tls);
+  return overrideOptions(parsed, others);
 }
 
 /** Parses the servers, and the chroot that follows the last one or every one. */
