@@ -51,7 +51,10 @@ test('npm pack leaves `prepare` out of the tarball, and in the repository', asyn
 
   await runProgram('npm', ['run', 'prepack'], { cwd });
   expect(read('package.json')).toBe(manifest);
-  const tarball = await runProgram('npm', ['pack', '--silent', '--ignore-scripts=false'], { cwd });
+  const pack = ['pack', '--silent', '--ignore-scripts=false'];
+  await expect(runProgram('npm', [...pack, '--pack-destination', 'missing'], { cwd })).rejects.toThrow();
+  expect(read('package.json')).toBe(manifest);
+  const tarball = await runProgram('npm', pack, { cwd });
   unpack(join(cwd, tarball.trim()), join(cwd, 'packed'));
 
   expect(read('packed/package.json')).not.toContain('"prepare"');
