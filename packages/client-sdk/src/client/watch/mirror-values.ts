@@ -4,6 +4,12 @@ import type { ZklError } from '../../base/api/zkl-error.ts';
 import type { Diagnostics } from '../../engine/shared/background-diagnostics.ts';
 import { invalidValue, type Codec } from '../typed-znode/codec.ts';
 
+const BATCH_ZNODES = 100;
+/** After decoding for this long, a mirror lets the event loop send the session's heartbeats. */
+const SLICE_MS = 10;
+/** Browsers have none, and a timer in its place could take a minute in a hidden tab. */
+const runtime = globalThis as { readonly setImmediate?: (callback: () => void) => unknown };
+
 /** The fields that a schema adds to a znode of a mirror. */
 export type Decoded = Pick<TypedMirrorNode<unknown>, 'value' | 'error'>;
 
@@ -31,7 +37,15 @@ export async function decodeStep(
       return { value: known?.stat.czxid === stat!.czxid ? known.value : undefined, error };
     }
   }
-  const decoded = new Map(await Promise.all(written.map(async (node) => [node, await decode(node)] as const)));
+  const decoded = new Map<ChangeEvent | SnapshotNode, Decoded>();
+  let sliceEndMs = performance.now() + SLICE_MS;
+  for (let at = 0; at < written.length; at += BATCH_ZNODES) {
+    if (runtime.setImmediate !== undefined && performance.now() > sliceEndMs) {
+      await new Promise<void>((resolve) => runtime.setImmediate!(resolve));
+      sliceEndMs = performance.now() + SLICE_MS;
+    }
+    await Promise.all(written.slice(at, at + BATCH_ZNODES).map(async (node) => decoded.set(node, await decode(node))));
+  }
   const [err] = errors;
   if (err !== undefined) {
     const which = errors.length > 1 ? `${err.path} and ${errors.length - 1} more` : err.path;
