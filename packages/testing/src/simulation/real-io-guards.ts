@@ -1,6 +1,7 @@
 /** Detects what would escape virtual time, and fails the run instead. */
 import { createHook } from 'node:async_hooks';
 import { Server, Socket } from 'node:net';
+import util from 'node:util';
 import { BroadcastChannel, MessagePort, Worker } from 'node:worker_threads';
 import { TestClusterError } from '../errors.ts';
 import { replace } from '../virtual-time/virtual-globals.ts';
@@ -26,10 +27,12 @@ function fail(owner: ScheduledProcess, what: string, advice: string): TestCluste
 const failLoop = (owner: ScheduledProcess): Error =>
   fail(owner, 'is in a loop that never yields', 'Await a timer in it, or time cannot pass');
 
+const failHelper = (owner: ScheduledProcess, name: string): Error =>
+  fail(owner, `used util.${name}`, 'Its timer and clock are real, so use a version built on setTimeout');
+
 function failIo(owner: ScheduledProcess, what: string): Error {
   const [, helper] = /node:internal\/util\/(throttle|debounce):/.exec(siteOf(failIo).stack ?? '') ?? [];
-  if (helper !== undefined)
-    return fail(owner, `used util.${helper}`, 'Its timer and clock are real, so use a version built on setTimeout');
+  if (helper !== undefined) return failHelper(owner, helper);
   if (what === 'Timeout' || what === 'Immediate')
     return fail(owner, 'set a real timer', 'Import the simulation before the module that sets it');
   return fail(
@@ -92,7 +95,27 @@ const completionHook = createHook({
 /** The hook slows every promise down, so it is only enabled by the first simulation. */
 export const ioHook: { enable(): void } = createHook({ init });
 
+type Throttled = ((...values: unknown[]) => unknown) & { hasImmediateCapacity(): boolean };
+type Throttle = (...values: [unknown, number, number, { overflow?: string; maxPending?: number }?]) => Throttled;
+
+/** A throttle that drops a call sets no timer, but it has decided by the real clock. */
+function guardThrottle(): void {
+  const throttle = Reflect.get(util, 'throttle') as Throttle | undefined;
+  if (throttle === undefined) return;
+  const apply = (throttled: Throttled, self: unknown, values: unknown[]): unknown => {
+    const owner = running();
+    if (owner !== undefined && !throttled.hasImmediateCapacity()) throw failHelper(owner, 'throttle');
+    return Reflect.apply(throttled, self, values);
+  };
+  const value: Throttle = (...values) => {
+    const drops = values[3]?.overflow === 'drop' || values[3]?.maxPending === 0;
+    return drops ? new Proxy(throttle(...values), { apply }) : throttle(...values);
+  };
+  Object.defineProperty(util, 'throttle', { value, writable: true });
+}
+
 export function installGuards(): void {
+  guardThrottle();
   const refuse = (what: string) => (owner: ScheduledProcess) => {
     throw failIo(owner, what);
   };

@@ -441,6 +441,14 @@ describe('rejects', () => {
     );
   });
 
+  test.runIf('throttle' in util).each([{ overflow: 'drop' }, { maxPending: 0 }])('a throttle with %o', async (drop) => {
+    const throttle = Reflect.get(util, 'throttle') as (...values: unknown[]) => () => Promise<void>;
+    const call = throttle(ignore, 1, 3_600_000, drop);
+    await expect(inProcess(() => Promise.allSettled([call(), call()]))).rejects.toThrow(
+      new RegExp(`a used util.throttle at ${here}`),
+    );
+  });
+
   test('a remote call that never returns', async () => {
     const hang = (p: SimulatedProcess) => p.remote({ lockRow: () => new Promise(ignore) }).lockRow();
     await expect(inProcess(hang, { ...ONE, ioTimeoutMs: 1 })).rejects.toThrow(
