@@ -6,5 +6,5 @@ namespace: coordination
 images:
   - name: zkl
     newName: registry.example/zkl
-    newTag: '0.14.0'
+    newTag: '0.15.0'
 resources: [servers.yaml, backup.yaml]
