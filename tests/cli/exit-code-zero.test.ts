@@ -252,7 +252,9 @@ test('without git, `apply` refuses only a directory in a working tree', { tags: 
   vi.stubEnv('PATH', tree);
   onTestFinished(() => void vi.unstubAllEnvs());
   const apply = (directory: string, ...flags: string[]) => site.run(['apply', directory, site.newPath(), ...flags]);
-  expect(await apply(join(tree, 'config'))).toMatchObject(failure(2, 'git cannot run'));
+  const refused = await apply(join(tree, 'config'));
+  expect(refused).toMatchObject(failure(2, 'git cannot run'));
+  expect(refused.stderr).toContain('safe.directory');
   expect((await apply(join(tree, 'config'), '--no-strict')).code).toBe(0);
   for (const directory of [join(tree, 'volume'), await site.files({ a: '1' })])
     expect((await apply(directory)).code).toBe(0);

@@ -283,6 +283,7 @@ describe('a queue item that the export lacks, or has with another value,', () =>
       await site.run(how === 'import' ? (await importOf(first, root)).slice(0, -1) : [how, first, root]);
     const { code, stderr } = await site.run(await importOf(await site.tree({ host: 'b' }), root));
     expect([code, stderr]).toEqual([0, expect.stringContaining('delivered again')]);
+    expect(stderr).toContain('create it with `import --prune`');
     expect(await site.dump(root)).toMatchObject({ host: 'b', [item]: 'later' });
     const words = await importOf(await withMail('earlier'), root);
     const codes = [];

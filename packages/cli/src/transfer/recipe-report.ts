@@ -48,7 +48,10 @@ export class RecipeReport {
     if (notes.length > 0)
       notes.push("--prune keeps what looks like a recipe's state. If a znode is your own, delete it with `rm -r`.");
     if (isExport && this.#kept.has('queue'))
-      notes.push('In a copy, a kept item may be one that the original has delivered. It is then delivered again.');
+      notes.push(
+        'In a copy, a kept item may be one that the original has delivered. It is then delivered again. ' +
+          'If this is a standby copy that nobody uses, delete it, and create it with `import --prune`.',
+      );
     if (isExport && this.#overwritten.count > 0)
       notes.push(
         `The input overwrites ${this.#overwritten.describe('znode')} of recipes, whose values may be later. ` +

@@ -91,7 +91,8 @@ export const importCommands: readonly CommandSpec[] = [
       const { gitIgnored, gitFailed, ...others } = remarks;
       if (gitFailed !== undefined && options.strict !== false) {
         const problem = 'it is in a git working tree, but git cannot run there to tell which files it ignores';
-        const hint = 'Install git, and make `git status` work there. To store all files anyway, add --no-strict.';
+        const hint =
+          'Install git, or set its safe.directory, until `git status` works there for this user. To store all files anyway, add --no-strict.';
         throw invalidInput(directory, problem, hint);
       }
       if (gitIgnored !== undefined && options.strict !== false) {

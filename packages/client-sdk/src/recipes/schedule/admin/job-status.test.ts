@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { OVERRIDDEN } from '../planning/overridden-times.ts';
 import type { JobZnodes } from '../record/job-znodes.ts';
 import { jobStatusOf } from './job-status.ts';
 
@@ -55,6 +56,7 @@ it.each([
 it.each([
   [{ outcome: 'failed', error: 'No database' }, 'No database'],
   [{ outcome: 'skipped', reason: 'late' }, 'late'],
+  [{ outcome: 'skipped', reason: 'missed', error: OVERRIDDEN }, `${OVERRIDDEN}. Use \`retry\``],
 ])('the problem of the run %j has its cause', (run, cause) => {
   expect(statusWith({ runs: [{ scheduledAt: 0, attempts: 1, ...run }] }).problems[0]?.message).toContain(cause);
 });

@@ -134,8 +134,9 @@ function describeUnplanned(record: JobRecord | undefined, znodes: JobZnodes, now
 function describeFailure(runs: readonly EndedRun[]): string | undefined {
   const last = openFailure(runs);
   if (last === undefined) return undefined;
-  const why = last.reason === 'late' ? ', because it was too late' : `: ${last.error ?? ''}`;
-  const what = last.outcome === 'skipped' ? `was skipped${why}` : `failed${why}`;
+  const error = last.error ?? '';
+  const why = last.reason === 'late' ? ', because it was too late' : `: ${error}. Use \`retry\` to make it up`;
+  const what = last.outcome === 'skipped' ? `was skipped${why}` : `failed: ${error}`;
   return `The run for ${timeText(last.until ?? last.scheduledAt)} ${what}`;
 }
 
