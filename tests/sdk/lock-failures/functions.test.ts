@@ -3,6 +3,7 @@ import { claim, Lock, onlyOne, runOnce, withLock, ZklError } from '@zkl/client-s
 import { describe, expect, vi } from 'vitest';
 import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.ts';
 import { sleep } from '../races/stopped-clock.ts';
+import { aroundCommits } from './permits.ts';
 import { BUSY, DENIED, entriesBelow, settle, stateOf, useScenes } from './scene.ts';
 
 const test = useScenes();
@@ -65,6 +66,14 @@ describe('runOnce', () => {
     await runOnce(other, 'job', 1, vi.fn(), { keepMs: 86_400_000, path });
     await new Lock(otherSession, `${path}/job/running-1`).acquire();
     expect(await runOnce(other, 'job', 1, vi.fn(), { keepMs: 86_400_000, path })).toEqual({ ran: false });
+  });
+
+  test('reports no success if its entry is deleted just before the record', async ({ join, other, path }) => {
+    const session = await join().client.session();
+    let deleting: Promise<unknown> | undefined;
+    const job = () =>
+      aroundCommits(session, (commit) => (deleting ??= other.deleteRecursive(`${path}/job/running-1`)).then(commit));
+    expect(await stateOf(runOnce(session, 'job', 1, job, { keepMs: 86_400_000, path }))).toBe('LOCK_LOST');
   });
 
   test('rejects with the reason why its function was interrupted', async ({ other, path }) => {

@@ -25,7 +25,7 @@ import {
   times,
   TRY,
 } from './permits.ts';
-import { expire, RETRY_MS, settle, stateOf, useScenes } from './scene.ts';
+import { DENIED, expire, RETRY_MS, settle, stateOf, useScenes } from './scene.ts';
 
 const test = useScenes();
 
@@ -111,6 +111,13 @@ describe('a stored limit', () => {
       vi.fn().mockImplementationOnce(() => other.put(path, '1')),
     );
     expect(await stateOfAcquire(session, path, TWO)).toBe('ok');
+  });
+
+  test('is not replaced by the default if its read fails', async ({ join, other, path }) => {
+    await other.put(path, '0');
+    const session = await join().client.session();
+    afterCounts(session, (answers) => answers.splice(-1, 1, { kind: 'failed', error: DENIED }));
+    expect(await stateOfAcquire(session, path, TWO)).toBe('NO_AUTH');
   });
 
   test('needs no read while it is unchanged', async ({ join, other, path }) => {
@@ -203,6 +210,16 @@ describe('an invalid value', () => {
     });
   }
 
+  test('does not undo a cut that came with a new znode', async ({ join, other, path }) => {
+    await other.put(path, '3');
+    const [{ client }, calls] = [join(), new Calls(path)];
+    await withPermit(client, path, TWO, nothing);
+    await other.deleteRecursive(path);
+    for (const value of ['1', 'x']) await other.put(path, value);
+    calls.start(client, TWO, 'abc');
+    expect(await calls.after()).toBe('a');
+  });
+
   test('fails a call if a missed value has left the change history', async ({ join, other, path }) => {
     await other.put(path, '3');
     const session = await join().client.session();
@@ -286,6 +303,13 @@ describe('a raised number', () => {
       expect((await queue.count(entries.slice(0, 1), given))!.due).toBeLessThan(1);
     });
 
+  test('is not assumed from an older permit with a high number', async ({ join, otherSession, path }) => {
+    await otherSession.create(`${path}/permits/permit-0000000099`, null, { mode: 'ephemeral', parents: true });
+    const queue = new PermitQueue(await join().client.session(), { call: 'test', path, permits: 1 });
+    const entries = await queue.join({ count: 1, data: '' });
+    expect([await queue.count(entries, 1), await queue.count(entries, 1)]).toMatchObject([{ due: 0 }, { due: 0 }]);
+  });
+
   test('is not assumed because an entry ahead has got its permit', async ({ join, otherSession, path }) => {
     const held = await holdAll(otherSession, path, 2);
     const calls = new Calls(path);
@@ -327,6 +351,39 @@ describe('a weight', () => {
     expect(await calls.after()).toBe('');
     stop.abort();
     expect(await calls.after()).toBe('a');
+  });
+
+  test('counts in full against the spare permits of a burst', async ({ join, other, path }) => {
+    const calls = new Calls(path);
+    calls.start(join().client, 5, 'abcd', { weight: 2 });
+    expect([await calls.after(), await countOf(other, `${path}/permits`)]).toEqual(['ab', 4]);
+  });
+
+  for (const [given, wanted] of [
+    [1, 3],
+    [3, 1],
+  ] as const) {
+    test(`of ${wanted} is kept if a call of ${given} gives up during its exchange`, async ({ join, other, path }) => {
+      const [session, stop] = [await join().client.session(), new AbortController()];
+      let commits = 0;
+      aroundCommits(session, (commit) => (++commits === 2 ? commit().finally(() => stop.abort()) : commit()));
+      acquire(session, path, 3, { weight: given, signal: stop.signal }).catch(nothing);
+      const held = await acquire(session, path, 3, { weight: wanted });
+      await settle();
+      expect(await countOf(other, `${path}/permits`)).toBe(wanted);
+      await held.release();
+    });
+  }
+
+  test('is not taken for the entry of a lighter call', async ({ join, other, otherSession, path }) => {
+    const session = await join().client.session();
+    const counts: number[] = [];
+    aroundCommits(session, (commit) =>
+      commit().finally(async () => counts.push(await countOf(other, `${path}/permits`))),
+    );
+    afterJoin(session, () => acquire(otherSession, path, 4, { weight: 3 }));
+    const states = await Promise.all([1, 3].map((weight) => stateOfAcquire(session, path, 4, { weight })));
+    expect([states, Math.max(...counts)]).toEqual([['ok', 'blocked'], 4]);
   });
 
   test('above a cut limit is refused, and blocks nobody', async ({ join, other, path }) => {

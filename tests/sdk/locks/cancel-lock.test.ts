@@ -16,10 +16,12 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { EntryCancellation } from '../../../packages/client-sdk/src/recipes/lock-queue/entry-cancellation.ts';
 import { Preemption } from '../../../packages/client-sdk/src/recipes/lock-queue/preemption.ts';
 import { abandonHandles, Cleanup } from '../../support/cleanup.ts';
 import { startServer } from '../../support/cluster.ts';
 import { until } from '../../support/until.ts';
+import { aroundCommits } from '../lock-failures/permits.ts';
 
 const cleanup = new Cleanup();
 let client: Client;
@@ -180,12 +182,54 @@ it('cancelLock claims no stop of a holder that does not listen', async () => {
   expect([term.signal.aborted, permit.signal.aborted]).toEqual([false, false]);
   expect(await queueOf('/kazoo')).toMatchObject([{ stat: { version: 0 } }]);
 
-  // A release that tells the next waiter its position sets the entry too.
+  // Another request, and a release that tells the next waiter its position, set the entry too.
   const cancelling = cancelLock(other, '/old');
   await until('the request', async () => (await queueOf('/old'))[0]!.stat!.version === 3);
   const { path } = (await queueOf('/old'))[0]!;
+  await session.set(path, 'x');
   await session.transaction().set(path, 'x').delete(path).commit();
   expect(await cancelling).toEqual({ outcome: 'released' });
+});
+
+it('cancelLock misses no early confirmation, and awaits a holder whose data has changed', async () => {
+  await using session = await client.session();
+  const add = () => session.create('/early/read-', 'a', { mode: 'ephemeralSequential', parents: true });
+  const entries = [await add(), await add(), await add()];
+  const confirm = (path: string) => other.transaction().set(path, 'a').set(path, 'a').commit();
+  // The requests begin at the end of the queue, and each holder confirms at once.
+  aroundCommits(session, (commit) => {
+    const { path } = entries.pop()!;
+    return commit().finally(() => confirm(path));
+  });
+  expect(await cancelLock(session, '/early')).toEqual({ outcome: 'cancelled' });
+
+  await using relabelled = await client.session();
+  const { path } = await relabelled.create('/changed/lock-', 'a', { mode: 'ephemeralSequential', parents: true });
+  aroundCommits(relabelled, async (commit) => {
+    await other.set(path, 'b');
+    return commit().finally(() => confirm(path));
+  });
+  expect(await cancelLock(relabelled, '/changed')).toEqual({ outcome: 'cancelled' });
+});
+
+it('a holder takes neither its own confirmation nor a later entry of its name for a request', async () => {
+  await using session = await client.session();
+  const { path, zxid: czxid } = await session.create('/echo/lock-0000000000', null, { parents: true });
+  const options = { parentPath: '/echo', prefix: 'lock-' };
+  const cancellation = new EntryCancellation(session, { path, czxid }, options, () => undefined);
+  const echo = Promise.withResolvers<boolean>();
+  // The holder reads its confirmation before it has the response to that write.
+  aroundCommits(session, (commit) =>
+    commit().finally(async () => {
+      echo.resolve(cancellation.isCancelled());
+      for (let reads = 0; reads < 2; reads++) await session.get(path);
+    }),
+  );
+  await other.set(path, null);
+  cancellation.watch.onSet(czxid + 1n);
+  expect(await echo.promise).toBe(false);
+  await other.transaction().delete(path).create(path).commit();
+  expect(await cancellation.isCancelled()).toBe(false);
 });
 
 it('a holder finds a request that came before its turn, of which the server said nothing', async () => {

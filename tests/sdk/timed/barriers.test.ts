@@ -430,6 +430,18 @@ it('a replacement enters a round whose participants of 0.14 are all leaving', as
   expect(await isPending((await participant(admin)).enter())).toBe(false);
 });
 
+it('`leave` waits for a participant of 0.14 that has joined the round, and ends its turn', async (clients) => {
+  const { admin, childrenOf } = clients;
+  const only = await participant(admin, 1);
+  await only.enter();
+  const old = await addEntry(await admin.session(), null);
+  const leaving = only.leave();
+  expect(await isPending(leaving)).toBe(true);
+  await Promise.all([leaving, admin.delete(old)]);
+  await settle();
+  expect(await childrenOf('/round/waiting')).toEqual([]);
+});
+
 it('an admission that overtakes the end of a round keeps it open', async ({ admin, sessions }) => {
   const only = await participant(admin, 1);
   await only.enter();

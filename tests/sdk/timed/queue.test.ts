@@ -1,5 +1,6 @@
 import { enqueue, Queue, type Client, type Session } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
+import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.ts';
 import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.ts';
 
 const it = timedTests(SHORT_HISTORY);
@@ -79,6 +80,18 @@ it('a consumer that gives up returns an item that it claims too late', async ({ 
   await sleep(100);
   expect(await childrenOf('/queue/claims')).toEqual([]);
   expect(await isPending(queue.take())).toBe(false);
+});
+
+it('a consumer that gives up while its watches catch up returns the item', async ({ admin, childrenOf }) => {
+  const [session, stop] = [await admin.session(), new AbortController()];
+  const queue = new Queue(session, '/queue');
+  await queue.put('a');
+  vi.spyOn(internalsOf(session).caller!.handover, 'untilWatchesCatchUp').mockImplementationOnce(() =>
+    Promise.resolve(stop.abort('enough')),
+  );
+  await expect(queue.take({ signal: stop.signal })).rejects.toBe('enough');
+  await settle();
+  expect(await childrenOf('/queue/claims')).toEqual([]);
 });
 
 it('take rejects if it may not read the items, or not create the claims', async ({ admin }) => {
@@ -172,6 +185,15 @@ it('concurrent takes of a session share one listing, and start in order', async 
   await Promise.all(Array.from({ length: 9 }, () => queue.take().then((item) => started.push(item.text()))));
   expect([started.join(''), reads.mock.calls.length, writes.mock.calls.length]).toEqual(['abcdefghi', 1, 2 * 9]);
   expect((await admin.get('/queue/claims')).stat.numChildren).toBe(9);
+});
+
+it('concurrent takes do not share a listing for large items', async ({ admin }) => {
+  const session = await admin.session();
+  const queue = new Queue(session, '/queue');
+  for (const letter of 'ab') await queue.put(letter.repeat(40_000));
+  const reads = vi.spyOn(session, 'multiRead');
+  await Promise.all([queue.take(), queue.take()]);
+  expect(reads).toHaveBeenCalledTimes(2);
 });
 
 it("takes of one session do not overtake another session's", async ({ admin }) => {

@@ -62,6 +62,29 @@ it('a server that has stopped follows nobody', () => {
   expect(ctx.transition).toBeUndefined();
 });
 
+it('a server that has stopped does not lead, even as the only voter', () => {
+  const ctx = createContext({}, { voters: [2] });
+  ctx.retired = true;
+  new Election(ctx, 0).start();
+  expect(ctx.transition).toBeUndefined();
+});
+
+it('a voter that has adopted no epoch follows a leader that has only a log', () => {
+  const ctx = createContext({ acceptedEpoch: 1, currentEpoch: 0, lastZxid: zxidOf(0, 0) });
+  const vote = { leader: 3, epoch: 0, zxid: zxidOf(1, 5) };
+  new Election(ctx, 0).onNotification(3, { ...voteFor(3), state: 'leading', vote });
+  expect(ctx.transition).toMatchObject({ to: 'following', leader: 3 });
+});
+
+it('pongs do not extend the time in which a learner must synchronize', () => {
+  const ctx = createContext();
+  const leader = new Leader(ctx);
+  leader.onMessage(1, { kind: 'followerInfo', attempt: 1, acceptedEpoch: 4, standing: 'voter' });
+  ctx.now++;
+  leader.onMessage(1, { kind: 'pong', attempt: 1, barrier: 0 });
+  expect(leader.learners.get(1)!.lastHeard).toBe(0);
+});
+
 describe.each([
   ['an empty server', 0],
   ['a server that has only promised the first epoch', 1],

@@ -62,6 +62,13 @@ it('counts a message that waits for decompression as a partial request', async (
   expect([seen, partialRequests.size]).toEqual([['THROTTLED'], 0]);
 });
 
+it('does not count a stream between its messages, which would time out', async () => {
+  const { stream, seen, partialRequests } = open(false);
+  stream.write(frameOf(Buffer.alloc(1)));
+  await nextTurn();
+  expect([seen, partialRequests.size]).toEqual([[1], 0]);
+});
+
 it('counts a unary request from its headers to its end', async () => {
   const { stream, seen, partialRequests } = open(true);
   expect(partialRequests.size).toBe(1);

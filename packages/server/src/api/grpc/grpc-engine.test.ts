@@ -61,7 +61,8 @@ class Stream extends Duplex {
 /** An engine whose services check no rights, and one connection whose calls have `permit`. */
 function open(permit?: Permit | Promise<Permit>, max: Partial<Amounts> = {}) {
   const { table, ownerAt } = testOwners({ memoryBytes: 1 << 20, bufferedBytes: 1 << 30, ...max });
-  const session = { socket: { [CHARGES]: new ConnectionCharges(ownerAt('127.0.0.1'), () => {}) } };
+  const remoteAddress = '127.0.0.1';
+  const session = { socket: { remoteAddress, [CHARGES]: new ConnectionCharges(ownerAt(remoteAddress), () => {}) } };
   const partialRequests = new PartialRequests({ bytesMax: 1 << 20, timeoutMs: 600_000 });
   const gate = new CallGate({
     accessControl: { isActive: permit !== undefined, ofRequest: () => permit, ofConnection: () => permit } as never,
@@ -109,6 +110,7 @@ it.each<[string, string, Buffer, IncomingHttpHeaders, number]>([
   ['has an invalid deadline', GET, requestOf(), { 'grpc-timeout': 'soon' }, Code.Internal],
   ['has no time left', GET, requestOf(), { 'grpc-timeout': '0m' }, Code.DeadlineExceeded],
   ['has two messages', GET, Buffer.concat([requestOf(), requestOf()]), {}, Code.Unimplemented],
+  ['has three messages', GET, Buffer.concat([requestOf(), requestOf(), requestOf()]), {}, Code.Unimplemented],
   ['has a truncated second message', GET, Buffer.concat([requestOf(), Buffer.alloc(1)]), {}, Code.Internal],
   ['names no method', '/zkl.v1.ZnodeService/Other', requestOf(), {}, Code.Unimplemented],
 ])('a call that %s is served or refused accordingly', async (_name, path, body, headers, status) => {
@@ -141,6 +143,13 @@ it('applies the same rights and size limits to the calls of a direct connection'
   for (const answer of refused) expect((await answer).kind).not.toBe('answer');
   expect(served).not.toHaveBeenCalled();
   expect((await direct(GET, READ_BYTES_MAX - 10)).kind).toBe('answer');
+});
+
+it("tells the service the client's address, by which the limits count", async () => {
+  const { engine, start, served } = open();
+  await start(GET, requestOf()).status;
+  await new Promise((done) => void engine.call(GET, messageOf(1), undefined, done, undefined, '127.0.0.2'));
+  expect(served.mock.calls.map(([, call]) => call!.address)).toEqual(['127.0.0.1', '127.0.0.2']);
 });
 
 it('authorizes a stream of another transport', () => {
@@ -231,6 +240,15 @@ it.each([false, true])('charges a call while its JWT is verified (closed meanwhi
   verified.resolve(reader());
   await nextTurn();
   expect([charged.bufferedBytes, counted.mock.calls.length]).toEqual(isClosed ? [0, 0] : [STREAM_BYTES, 1]);
+});
+
+it('does not serve a call that is reset just as its JWT has been verified', async () => {
+  const verified = Promise.withResolvers<Permit>();
+  const { start, served } = open(verified.promise);
+  Object.defineProperty(start(WATCH), 'closed', { value: true });
+  verified.resolve(reader());
+  await nextTurn();
+  expect(served).not.toHaveBeenCalled();
 });
 
 it('does not serve a call that the limit on callers without a grant has reset', () => {
