@@ -85,7 +85,7 @@ class PendingWrite {
     this.#request = request;
     this.#done = done;
     this.#leaderWait = new LeaderWait(dependencies.view, dependencies.leaderGraceMs);
-    this.#sender = new WriteSender(dependencies.window, () => this.#send());
+    this.#sender = new WriteSender(dependencies.window, dependencies.assert, () => this.#send());
   }
 
   start(): void {

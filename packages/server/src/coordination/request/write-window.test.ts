@@ -1,10 +1,12 @@
 import { encodeCommand, KIND_GUARDED } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { createAssert, type Assert } from '../../base/assert.ts';
 import { WriteSender, WriteWindow } from './write-window.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] }));
 afterEach(() => void vi.useRealTimers());
 
+const assert = createAssert(() => undefined);
 const MB = new Uint8Array(1_000_000);
 const SMALL = new Uint8Array(100);
 
@@ -17,7 +19,7 @@ function clusterWith(initialDelayMs: number) {
   const writer = (operation: Uint8Array, inFlight: number, untilMs = Infinity) => {
     const latencies: number[] = [];
     const submit = () => sender.submit({ operation, atMs: performance.now() });
-    const sender: WriteSender<{ operation: Uint8Array; atMs: number }> = new WriteSender(window, (write) => {
+    const sender: WriteSender<{ operation: Uint8Array; atMs: number }> = new WriteSender(window, assert, (write) => {
       const respond = () => {
         latencies.push(performance.now() - write.atMs);
         sender.onResponse(write, true);
@@ -51,7 +53,7 @@ it.each([1, 40, 100])(
 
 it('retries one large write at a time after a leader was lost, until one is committed', async () => {
   const sent: { operation: Uint8Array }[] = [];
-  const sender = new WriteSender(new WriteWindow(), (write) => sent.push(write));
+  const sender = new WriteSender(new WriteWindow(), assert, (write) => sent.push(write));
   for (let count = 0; count < 6; count++) sender.submit({ operation: MB });
   const inFlight: number[] = [];
   for (const isCommitted of [false, true, true]) {
@@ -121,7 +123,7 @@ it('sends a burst of small writes before its sender has a turn', async () => {
 it('counts the writes of a sender that has ended until their response, and drops its backlog', async () => {
   const window = new WriteWindow({ queueBytes: 1, freeBytes: 0, rounds: 0 });
   const sent: string[] = [];
-  const [first, second] = ['first', 'second'].map((name) => new WriteSender(window, () => sent.push(name)));
+  const [first, second] = ['first', 'second'].map((name) => new WriteSender(window, assert, () => sent.push(name)));
   for (const sender of [first, first, second]) sender!.submit({ operation: SMALL });
   expect(first!.takeBacklog()).toHaveLength(1);
   await vi.advanceTimersByTimeAsync(0);
@@ -133,10 +135,10 @@ it('counts the writes of a sender that has ended until their response, and drops
 
 it('a small write waits behind the backlog of its own sender', () => {
   const window = new WriteWindow();
-  const flood = new WriteSender(window, () => undefined);
+  const flood = new WriteSender(window, assert, () => undefined);
   while (window.isOpen) flood.submit({ operation: MB });
   const send = vi.fn();
-  const sender = new WriteSender(window, send);
+  const sender = new WriteSender(window, assert, send);
 
   sender.submit({ operation: MB });
   sender.submit({ operation: SMALL });
@@ -158,16 +160,16 @@ it.each([
   const changesOf = vi.fn(() => 1_000);
   const window = windowWith(changesOf);
   const [cleanup, other] = [vi.fn(), vi.fn()];
-  const sender = new WriteSender(window, cleanup);
+  const sender = new WriteSender(window, assert, cleanup);
   for (let count = 0; count < 150; count++) sender.submit({ operation });
-  new WriteSender(window, other).submit({ operation: SMALL });
+  new WriteSender(window, assert, other).submit({ operation: SMALL });
   expect([cleanup, other, changesOf].map(({ mock }) => mock.calls.length)).toEqual([13, 1, 14]);
 });
 
 it('releases what it has charged, although the estimate changes', () => {
   let changes = Infinity;
   const window = windowWith((_operation, max) => Math.min(changes, max));
-  const sender = new WriteSender(window, () => undefined);
+  const sender = new WriteSender(window, assert, () => undefined);
   const writes = [0, 1].map(() => ({ operation: encodeCommand(DELETE) }));
   for (const write of writes) sender.submit(write);
   expect(window.isOpen).toBe(false);
@@ -178,20 +180,33 @@ it('releases what it has charged, although the estimate changes', () => {
 
 it('lets a session with many ephemeral znodes close while the window is full', () => {
   const window = windowWith(() => 10_000);
-  const flood = new WriteSender(window, () => undefined);
+  const flood = new WriteSender(window, assert, () => undefined);
   while (window.isOpen) flood.submit({ operation: MB });
   const send = vi.fn();
   const operation = encodeCommand({ kind: 'sessionClose' }, { session: { epoch: 1, counter: 1 } });
-  new WriteSender(window, send).submit({ operation });
+  new WriteSender(window, assert, send).submit({ operation });
   expect(send).toHaveBeenCalled();
 });
 
-it('checks its preconditions', () => {
-  const sender = new WriteSender(new WriteWindow(), () => undefined);
+it('reports a broken invariant without an exception, and continues with the other senders', async () => {
+  const window = new WriteWindow({ queueBytes: 1, freeBytes: 0, rounds: 0 });
+  const [broken, sent]: [string[], string[]] = [[], []];
+  const record: Assert = (condition, invariant) => {
+    if (!condition) broken.push(invariant);
+    return condition;
+  };
+  const [first, second] = ['first', 'second'].map((name) => new WriteSender(window, record, () => sent.push(name)));
   const write = { operation: SMALL };
-  sender.submit(write);
-  sender.onResponse(write, true);
-  expect(() => sender.onResponse(write, true)).toThrow('not in flight');
-  expect(() => sender.sendNext()).toThrow('without a backlog');
+  first!.submit(write);
+  window.enqueue(first!);
+  second!.submit(write);
+  first!.onResponse(write, true);
+  first!.onResponse(write, true);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(broken).toEqual(['only a write in flight gets a response', 'only a sender with a backlog gets a turn']);
+  expect([sent, window.isOpen]).toEqual([['first', 'second'], false]);
+});
+
+it('refuses a window without space', () => {
   expect(() => new WriteWindow({ queueBytes: 0, freeBytes: 0, rounds: 0 })).toThrow(RangeError);
 });

@@ -1,4 +1,5 @@
 import { KIND_DELETE_RECURSIVE, KIND_GUARDED, KIND_MASK, KIND_TRANSACTION, tagOf, type Result } from '@zkl/wire';
+import type { Assert } from '../../base/assert.ts';
 
 /** The sizes of a `WriteWindow`. */
 export interface WriteWindowLimits {
@@ -214,12 +215,14 @@ class WindowSize {
 /** The writes of one stream or unary call, which pass through the window in order. */
 export class WriteSender<W extends Write> implements Sender {
   readonly #window: WriteWindow;
+  readonly #assert: Assert;
   readonly #send: (write: W) => void;
   readonly #backlog: W[] = [];
   #bytes = 0;
 
-  constructor(window: WriteWindow, send: (write: W) => void) {
+  constructor(window: WriteWindow, assert: Assert, send: (write: W) => void) {
     this.#window = window;
+    this.#assert = assert;
     this.#send = send;
   }
 
@@ -234,7 +237,7 @@ export class WriteSender<W extends Write> implements Sender {
    */
   onResponse(write: W, isCommitted: boolean): void {
     const cost = this.#window.costOf(write);
-    if (this.#bytes < cost) throw new Error('A write that is not in flight got a response.');
+    if (!this.#assert(this.#bytes >= cost, 'only a write in flight gets a response')) return;
     this.#window.release(this, write, this.#setBytes(this.#bytes - cost), isCommitted);
   }
 
@@ -246,10 +249,10 @@ export class WriteSender<W extends Write> implements Sender {
 
   sendNext(): number {
     const write = this.#backlog.shift();
-    if (write === undefined) throw new Error('A sender without a backlog got a turn.');
-    const cost = this.#window.costOf(write);
     if (this.#backlog.length === 0) this.#window.dequeue(this);
-    this.#begin(write);
+    if (!this.#assert(write !== undefined, 'only a sender with a backlog gets a turn')) return 0;
+    const cost = this.#window.costOf(write!);
+    this.#begin(write!);
     return cost;
   }
 

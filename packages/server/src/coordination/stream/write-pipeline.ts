@@ -51,7 +51,7 @@ export class WritePipeline {
   constructor(dependencies: WritePipelineDependencies, onDone: () => void) {
     this.#dependencies = dependencies;
     this.#onDone = onDone;
-    this.#sender = new WriteSender(dependencies.window, (write) => this.#transmit(write));
+    this.#sender = new WriteSender(dependencies.window, dependencies.assert, (write) => this.#transmit(write));
   }
 
   /** True while writes are waiting because this server knows no leader. */
