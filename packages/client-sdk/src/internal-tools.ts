@@ -32,6 +32,7 @@ export { listChanges, type ChangeListing, type PastChange } from './inspect/list
 export { listJobs } from './inspect/list-jobs.ts';
 export { PREVIEW_COUNT_MAX } from './recipes/schedule/preview.ts';
 export { jobStatusOf } from './recipes/schedule/admin/job-status.ts';
+export { isFailure, openFailure } from './recipes/schedule/admin/retry-rules.ts';
 export { Schedules } from './recipes/schedule/admin/schedules.ts';
 export { cancelLock } from './recipes/lock-queue/cancel-lock.ts';
 export { errorPartsOf } from './transport/errors/error-parts.ts';

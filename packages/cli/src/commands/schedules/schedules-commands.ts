@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { isZklError, type CallOptions } from '@zkl/client-sdk';
-import { listJobs, SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
+import { isFailure, listJobs, openFailure, SCHEDULES_PATH } from '@zkl/client-sdk/internal/tools';
 import { Schedules, type JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.ts';
 import type { OptionValues } from '../../framework/option-values.ts';
@@ -150,8 +150,9 @@ async function run(...[schedules, [name = ''], options]: Parameters<Action>): Re
   const job = await schedules.get(name, options).catch(() => undefined);
   await schedules.runNow(name, options);
   const text = `requested a run of ${escapeName(name)}: ${AFTER_REQUEST}`;
-  if (job?.problems.some(({ kind }) => kind === 'failed') !== true) return { text };
-  const time = formatTime(failedTimes({ runs: job.runs.filter(({ isCancelled }) => !isCancelled) })[0]);
+  const failure = openFailure(job?.runs.toReversed() ?? []);
+  if (failure === undefined) return { text };
+  const time = formatTime(failure.scheduledAt);
   return {
     text: `${text}\nIt does not repeat the run that has failed. For that, use \`schedules retry NAME ${time}\`.`,
   };
@@ -170,9 +171,9 @@ async function retry(...[schedules, [name = '', time], options]: Parameters<Acti
 }
 
 /** The times whose latest outcome is a failure, newest first. */
-function failedTimes({ runs }: Pick<JobStatus, 'runs'>): Date[] {
+function failedTimes({ runs }: JobStatus): Date[] {
   const latest = new Map(runs.toReversed().map((each) => [each.scheduledAt.getTime(), each]));
-  const failed = [...latest.values()].filter(({ outcome, reason }) => outcome === 'failed' || reason === 'late');
+  const failed = [...latest.values()].filter(isFailure);
   return failed.map(({ scheduledAt }) => scheduledAt).reverse();
 }
 

@@ -4,19 +4,25 @@ import { OVERRIDDEN } from '../planning/overridden-times.ts';
 import { CLOCK_STEP_MS_MAX, isSameSecond, timeText, type EndedRun, type JobRecord } from '../record/job-record.ts';
 import type { JobZnodes } from '../record/job-znodes.ts';
 
-const isFailure = ({ outcome, reason, error }: EndedRun): boolean =>
+/** A run of a job's record, or of its status. */
+interface Run extends Pick<EndedRun, 'reason' | 'error' | 'isRetry' | 'isCancelled'> {
+  readonly scheduledAt: number | Date;
+  readonly outcome: string;
+}
+
+export const isFailure = ({ outcome, reason, error }: Run): boolean =>
   outcome === 'failed' || reason === 'late' || error === OVERRIDDEN;
 
 /**
  * The latest run that has failed, was too late or was lost to another expression, unless one has
  * succeeded since. A cancelled run does not count, because an operator has decided on it.
  */
-export function openFailure(runs: readonly EndedRun[]): EndedRun | undefined {
+export function openFailure<R extends Run>(runs: readonly R[]): R | undefined {
   return lastUnrepaired(runs.filter((run) => run.isCancelled !== true));
 }
 
-function lastUnrepaired(runs: readonly EndedRun[]): EndedRun | undefined {
-  let failure: EndedRun | undefined;
+function lastUnrepaired<R extends Run>(runs: readonly R[]): R | undefined {
+  let failure: R | undefined;
   for (const run of runs) {
     // Repeating an earlier time does not repair a later one.
     if (run.isRetry === true && run.scheduledAt < (failure?.scheduledAt ?? 0)) continue;
