@@ -10,6 +10,7 @@ import { Schedules, ZklError } from '@zkl/client-sdk';
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Environment, main } from '../../packages/cli/src/main.ts';
 import { ClusterAccess } from '../../packages/client-sdk/src/engine/cluster-access.ts';
+import { OVERRIDDEN } from '../../packages/client-sdk/src/recipes/schedule/planning/overridden-times.ts';
 import { replace } from '../../packages/log-store/src/testing/stub-node-builtins.ts';
 import { Cleanup } from '../support/cleanup.ts';
 import { storeJob } from '../support/stored-job.ts';
@@ -69,6 +70,15 @@ describe('`schedules --check`', () => {
     }
     for (const name of [[], ['b']])
       expect((await site.run(['schedules', ...name, '--check', '--path', path])).code).toBe(code);
+  });
+
+  test('`run` and `retry` name a time that the expression of a failed deploy skipped', async () => {
+    const path = await site.tree({});
+    const skipped = { scheduledAt: 120_000, attempts: 0, outcome: 'skipped', reason: 'missed', error: OVERRIDDEN };
+    for (const name of ['a', 'b']) await storeJob(client, `${path}/${name}`, { runs: [failed, skipped] });
+    const print = async (...words: string[]) => (await site.run(['schedules', ...words, '--path', path])).stdout;
+    expect(await print('run', 'a')).toContain('retry NAME 1970-01-01T00:02:00');
+    expect(await print('retry', 'b', '1970-01-01T00:01:00Z')).toContain('afterwards: 1970-01-01T00:02:00');
   });
 
   test('fails without a job', async () => {
@@ -222,10 +232,17 @@ describe('`apply` of a directory that git ignores', () => {
     return join(directory, 'out/app');
   }
 
-  test.for(['out', '/out/app/', '*', 'out/app/*'])('by the rule %s stores it', async (rule) => {
+  test.for(['out', '/out/app/', '*', 'out/app/*'])('by the rule %s stores it, with a note', async (rule) => {
     const root = site.newPath();
-    expect((await site.run(['apply', await built(`${rule}\n`, {}), root])).code).toBe(0);
+    const words = ['apply', await built(`${rule}\n`, {}), root];
+    for (const flags of [['--dry-run'], []])
+      expect(await site.run([...words, ...flags])).toMatchObject(failure(0, 'Git ignores the whole directory'));
     expect(await site.dump(root)).toEqual({ '.': null, a: '1' });
+  });
+
+  test('has no note if git does not ignore it', async () => {
+    const words = ['apply', await built('*.key\n', {}), site.newPath()];
+    expect(await site.run(words)).toMatchObject({ code: 0, stderr: '' });
   });
 
   test.for([

@@ -392,7 +392,7 @@ it('a group that enters while the previous round is being closed leaves together
 
 for (const end of ['closed', 'killed'])
   it(`a job that was ${end} during a round starts again with all its participants`, async (clients) => {
-    const { admin, client, cluster, sessions } = clients;
+    const { admin, client, cluster, logged, sessions } = clients;
     const old = client({ sessionTimeoutMs: 10_000 });
     await Promise.all([1, 2, 3].map(async () => (await participant(old, 3)).enter()));
     if (end === 'killed') cluster.isolate(old);
@@ -401,9 +401,20 @@ for (const end of ['closed', 'killed'])
     const entering = all.slice(1).map((each) => each.enter());
     await sleep(20_000);
     expect(await isPending(Promise.race(entering))).toBe(true);
+    expect(logged('still_waiting')).toBe(2);
     await Promise.all([...entering, all[0]!.enter()]);
     await Promise.all(all.map((each) => each.leave()));
   });
+
+it('neither an ordinary wait nor a restart of all participants warns', async ({ admin, logged, sessions }) => {
+  const entering = (await participant(admin)).enter();
+  await sleep(2_000);
+  await Promise.all([entering, (await participant(admin)).enter()]);
+  await Promise.all(sessions.map((session) => session.close()));
+  await Promise.all([1, 2].map(async () => (await participant(admin)).enter()));
+  await sleep(2_000);
+  expect(logged('still_waiting')).toBe(0);
+});
 
 it('a replacement is admitted by a replacement', async ({ admin, sessions }) => {
   await Promise.all([(await participant(admin)).enter(), (await participant(admin)).enter()]);

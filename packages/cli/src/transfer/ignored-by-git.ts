@@ -10,13 +10,15 @@ const NAME_PATTERN = /^(?!#|\*+\/?$)[^/\r\n]+\/?$/gm;
  * The relative paths of what git ignores within a directory, which is given by its real path. It
  * does not count that git ignores the directory itself, as it does the output of a build.
  *
+ * @param onIgnored - Called if git ignores the directory itself.
  * @returns Undefined if the directory is in a working tree, but git fails.
  */
-export function ignoredByGit(directory: string): ReadonlySet<string> | undefined {
+export function ignoredByGit(directory: string, onIgnored: () => void): ReadonlySet<string> | undefined {
   const top = findWorkTree(directory);
   const isIgnored = top !== undefined && top !== directory && runGit(directory, 'check-ignore', '-q', '.').status === 0;
   const names = isIgnored ? ignoredBelow(directory, top) : list(directory, ...IGNORED, '--directory');
   if (names === undefined) return top === undefined ? new Set() : undefined;
+  if (isIgnored) onIgnored();
   return new Set(names.map((name) => (name === './' ? '' : `/${name.replace(/\/$/, '')}`)));
 }
 

@@ -18,7 +18,7 @@ export interface FileFilter {
 }
 
 /** What can be surprising about a file. */
-export type Remark = 'skipped' | 'gitIgnored' | 'gitFailed' | 'notText' | 'decomposed' | InvisibleBytes;
+export type Remark = 'skipped' | 'gitIgnored' | 'rootIgnored' | 'gitFailed' | 'notText' | 'decomposed' | InvisibleBytes;
 
 export interface ReadDirectoryOptions extends FileFilter {
   /** Where the znodes will be created. It counts towards the length of their paths. */
@@ -169,7 +169,8 @@ class DirectoryReader {
 
   /** Records what git ignores in a directory. Returns false if git fails in a working tree. */
   #askGit(real: string, path: string): boolean {
-    const ignored = this.#attempt(path, () => ignoredByGit(real));
+    const onIgnored = (): void => this.#options.onRemark('rootIgnored', this.#typed);
+    const ignored = this.#attempt(path, () => ignoredByGit(real, onIgnored));
     for (const name of ignored ?? []) this.#gitIgnored.add(path + name);
     return ignored !== undefined;
   }

@@ -13,9 +13,14 @@ import { helpOpen } from './double-barrier/opening.ts';
 import { admitLatecomers, followRound } from './double-barrier/round.ts';
 import { readState, type BarrierCall } from './double-barrier/state.ts';
 import { CALL, MARK, MEMBERS, PREFIX } from './double-barrier/znode-layout.ts';
+import { backgroundTimeout } from '../base/runtime/keep-process-alive.ts';
+import { diagnosticsOf } from './internal/internals-of.ts';
 import { rewordError } from './internal/reword-error.ts';
 
 export type { AcquireOptions } from './internal/ownership/holding.ts';
+
+/** Participants that were restarted together fill the new round in this time, and do not warn. */
+const NEW_ROUND_QUIET_MS = 1_000;
 
 /** The part of a participant in a round that has begun. */
 interface Round {
@@ -70,9 +75,11 @@ export class DoubleBarrier {
     let own = await handOver(this.#session, this.path, join, { signal });
     using either = joinSignals([signal, this.#session.signal]);
     const call = { session: this.#session, path: this.path, signal: either.signal };
+    let warning: ReturnType<typeof setTimeout> | undefined;
     try {
       let open: Stat | undefined;
       while ((open = await this.#untilInRound(call, own)) === undefined) {
+        warning ??= backgroundTimeout(() => this.#warnOfNewRound(), NEW_ROUND_QUIET_MS);
         // Participants of 0.14 that are leaving the old round wait for this entry to go.
         await untilAborted(own.leave(), either.signal);
         own = await join();
@@ -83,6 +90,8 @@ export class DoubleBarrier {
     } catch (error) {
       own.abandon();
       throw rewordError('enter', reasonOf(error, signal, this.#session.signal));
+    } finally {
+      clearTimeout(warning);
     }
   }
 
@@ -109,6 +118,12 @@ export class DoubleBarrier {
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);
     }
+  }
+
+  #warnOfNewRound(): void {
+    const { path, size } = this;
+    const what = `No participant was left in the last round of the barrier ${path}, so a new round waits for all ${size}`;
+    diagnosticsOf(this.#session).report({ event: 'still_waiting', path }, `${what}. Restart all participants`);
   }
 
   /** Resolves with the `open` znode of the entry's round, or undefined if it missed a round. */

@@ -133,6 +133,8 @@ function describeRemark(remark: Exclude<Remark, 'gitIgnored' | 'gitFailed'>, fil
   switch (remark) {
     case 'skipped':
       return `Skipped ${files.describe('hidden or backup file')}: see --all.`;
+    case 'rootIgnored':
+      return 'Git ignores the whole directory, but its files are included: check that they hold no secrets.';
     case 'notText':
       return `Kept the bytes of ${files.describe('file')}, being binary or not UTF-8.`;
     case 'decomposed':

@@ -12,7 +12,8 @@ export interface ClientLogFields {
    * - `session_expired`: a session has expired.
    * - `lock_lost`: a lock, a leadership, a permit or a partition was lost while it was held.
    * - `still_waiting`: a watch or a recipe has been failing for the client's `timeoutMs`, and keeps
-   *   trying; once for each outage. Or an announcement waits for the znode of a live session.
+   *   trying; once for each outage. Or an announcement waits for the znode of a live session, or a
+   *   double barrier for a new round because all participants of the last one are gone.
    * - `live_value_failed`: a live value without `onError` has invalid data, or its watch was
    *   refused.
    * - `live_value_edited`: the application edited `value` in place, which was undone; once for each
@@ -37,7 +38,8 @@ export interface ClientLogFields {
    *   other, and one of them runs in this client.
    * - `watch_limit_reached`: held locks exceed the servers' limit on watches, so their deletion is
    *   noticed within a second instead of at once; once for each client.
-   * - `argument_ignored`: `close` got a time in another form than `{ graceMs }`.
+   * - `argument_ignored`: `close` got a time in another form than `{ graceMs }`, or a watch's
+   *   `from` is beyond the last write.
    */
   readonly event: string;
   /**

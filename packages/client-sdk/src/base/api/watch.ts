@@ -101,7 +101,8 @@ export interface ResetEvent {
    * Why the watch reports a snapshot instead of changes.
    *
    * - `requested`: the watch has the option `snapshot`.
-   * - `historyGone`: the missed changes have dropped out of the change history of every server.
+   * - `historyGone`: the missed changes have dropped out of the change history of every server,
+   *   or `from` is beyond the last write, about which the client warns.
    * - `tooSlow`: the client fell so far behind that the server stopped buffering events for it.
    *   In a browser, the events of one write may also have been too large for a message.
    * - `otherHistory`: the cluster's data were replaced or restored from a backup. Earlier zxids are

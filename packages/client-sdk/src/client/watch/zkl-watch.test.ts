@@ -1,4 +1,4 @@
-import { ChangeType } from '@zkl/protocol/lean';
+import { ChangeType, ResetReason } from '@zkl/protocol/lean';
 import { describe, expect, it } from 'vitest';
 import type { WatchEvent, Watch } from '../../base/api/watch.ts';
 import { toBigint } from '../../base/zxid.ts';
@@ -59,6 +59,22 @@ describe.each([
     // The watch has ended, so the emptied buffer does not resume it.
     expect(cluster.stream.received).toEqual(['watch /a', 'cancelWatch']);
   });
+});
+
+it.each([
+  [99n, ResetReason.HISTORY_GONE, ['argument_ignored']],
+  [100n, ResetReason.HISTORY_GONE, []],
+  [101n, ResetReason.HISTORY_GONE, []],
+  [99n, ResetReason.REQUESTED, []],
+])('a watch from 100 with a reset at %s for the reason %i logs %j', async (zxid, reason, logged) => {
+  const { cluster, client, events } = startScripted({ discover: false });
+  const watch = client.watch('/a', { from: 100n, snapshot: reason === ResetReason.REQUESTED });
+  const next = watch[Symbol.asyncIterator]().next();
+  await cluster.reply(WATCHING);
+  cluster.stream.send({ events: [{ watchIds: [1], zxid, snapshot: { first: true, last: true, reason } }] });
+  await advance();
+  expect((await next).value).toMatchObject({ type: 'reset', zxid });
+  expect(events).toEqual(logged);
 });
 
 it('a consumer that awaits a timer is paused, and resumed once it has caught up', async () => {

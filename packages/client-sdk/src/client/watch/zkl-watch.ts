@@ -264,12 +264,23 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     // A watch that still waits for its snapshot has no position yet.
     const step = this.stepOf(batch, this.#wantsSnapshot ? undefined : this.#buffered);
     if (step === undefined) return;
+    if (step.kind === 'reset' && step.reset.reason === 'historyGone') this.#warnIfAhead(step.zxid);
     this.#buffered = step.zxid;
     if (step.kind !== 'reset') return this.#buffer.push(step);
     this.#wantsSnapshot = false;
     const { reset } = step;
     this.#buffer.push(this.#isOfOther ? { ...step, reset: { ...reset, reason: 'otherHistory' } } : step);
     this.#isOfOther = false;
+  }
+
+  /** A watch never goes back in time, so a position after its reset is the caller's `from`. */
+  #warnIfAhead(last: bigint): void {
+    if (this.isInternal || this.#buffered === undefined || this.#buffered <= last) return;
+    this.#caller.clusterAccess.options.diagnostics.report(
+      { event: 'argument_ignored', path: this.#path },
+      `The watch of ${this.#path} starts with a reset, because \`from\` (${this.#buffered}) is beyond the last ` +
+        `write (${last}). Pass only zxids that this cluster has returned`,
+    );
   }
 
   /** After a switch to a new cluster UUID, drops the position and requests a snapshot. */
