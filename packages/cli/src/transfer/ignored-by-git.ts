@@ -7,10 +7,9 @@ const IGNORED = ['ls-files', '-z', '--others', '--ignored', '--exclude-standard'
 const NAME_PATTERN = /^(?!#|\*+\/?$)[^/\r\n]+\/?$/gm;
 
 /**
- * The relative paths of what git ignores within a directory, which is given by its real path. It
- * does not count that git ignores the directory itself, as it does the output of a build.
+ * The relative paths of what git ignores within a directory, which is given by its real path. If
+ * git ignores the directory itself, such as the output of a build, that only calls `onIgnored`.
  *
- * @param onIgnored - Called if git ignores the directory itself.
  * @returns Undefined if the directory is in a working tree, but git fails.
  */
 export function ignoredByGit(directory: string, onIgnored: () => void): ReadonlySet<string> | undefined {

@@ -79,7 +79,9 @@ export class DoubleBarrier {
     try {
       let open: Stat | undefined;
       while ((open = await this.#untilInRound(call, own)) === undefined) {
-        warning ??= backgroundTimeout(() => this.#warnOfNewRound(), NEW_ROUND_QUIET_MS);
+        const what = `A new round of ${this.path} has begun, because the last one had no participant left. It waits for all ${this.size}: restart all participants`;
+        const warn = (): void => diagnosticsOf(this.#session).report({ event: 'still_waiting', path: this.path }, what);
+        warning ??= backgroundTimeout(warn, NEW_ROUND_QUIET_MS);
         // Participants of 0.14 that are leaving the old round wait for this entry to go.
         await untilAborted(own.leave(), either.signal);
         own = await join();
@@ -118,12 +120,6 @@ export class DoubleBarrier {
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);
     }
-  }
-
-  #warnOfNewRound(): void {
-    const { path, size } = this;
-    const what = `No participant was left in the last round of the barrier ${path}, so a new round waits for all ${size}`;
-    diagnosticsOf(this.#session).report({ event: 'still_waiting', path }, `${what}. Restart all participants`);
   }
 
   /** Resolves with the `open` znode of the entry's round, or undefined if it missed a round. */
