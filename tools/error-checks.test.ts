@@ -12,6 +12,5 @@ it('no code relies on instanceof Error, which the errors of Node.js fail under J
 });
 
 it('no code for browsers calls Error.isError, which Safari lacks', () => {
-  const found = sourcesWith(/Error\.isError\(/, 'client-sdk,consensus,console,wire');
-  expect(found.filter((file) => !file.includes('/transport/node/'))).toEqual([]);
+  expect(sourcesWith(/Error\.isError\(/, 'client-sdk,consensus,console,wire')).toEqual([]);
 });

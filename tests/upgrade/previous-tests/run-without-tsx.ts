@@ -13,6 +13,6 @@ export function runWithoutTsx(checkout: string): void {
 
   const file = join(checkout, 'examples/service/tsconfig.json');
   const config = JSON.parse(readFileSync(file, 'utf8')) as { compilerOptions: Record<string, unknown> };
-  config.compilerOptions['allowImportingTsExtensions'] = true;
+  Object.assign(config.compilerOptions, { allowImportingTsExtensions: true, lib: ['ESNext'] });
   writeFileSync(file, JSON.stringify(config));
 }

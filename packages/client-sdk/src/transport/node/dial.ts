@@ -1,5 +1,6 @@
 import { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { isError } from '@zkl/wire/internal';
 
 /**
  * A connection: a `Duplex` from `node:stream`, such as a socket. The members are spelled out so
@@ -68,7 +69,7 @@ function attempt(dial: () => Duplex): Duplex {
     return dial();
   } catch (thrown) {
     const broken = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
-    const error = Error.isError(thrown) ? thrown : new Error(String(thrown));
+    const error = isError(thrown) ? thrown : new Error(String(thrown));
     process.nextTick(() => broken.destroy(error));
     return broken;
   }

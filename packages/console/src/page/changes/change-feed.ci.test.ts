@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ChangeFeed, ENTRIES_MAX, PARENTS_MAX, RATE_WINDOW_MS } from './change-feed.ts';
 import { previewChange, previewValue } from '../value/value-preview.ts';
 
-const change = (path: string, zxid = 1) => ({ type: 'set', path, zxid: BigInt(zxid) }) as const;
+const change = (path: string, zxid = 1) => ({ type: 'set', path, zxid: BigInt(zxid), text: () => '' }) as const;
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('ChangeFeed', () => {

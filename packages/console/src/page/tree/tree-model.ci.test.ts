@@ -16,7 +16,7 @@ class FakeServer {
   toggle(path: string): void {
     const type = this.paths.delete(path) ? 'deleted' : 'created';
     if (type === 'created') this.paths.add(path);
-    this.#changes.push({ type, path, zxid: BigInt(this.#changes.length + 1) });
+    this.#changes.push({ type, path, zxid: BigInt(this.#changes.length + 1), text: () => '' });
     for (const deliver of this.watches) deliver(this.#changes.at(-1)!);
   }
 
