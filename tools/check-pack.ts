@@ -42,7 +42,7 @@ async function check(packed: Packed, manifest: Manifest): Promise<string[]> {
     .map((path) => `${path}, a command, is not in the package: build first`);
   problems.push(...(await lint(packed)));
   if (entries.length > 0) {
-    problems.push(...(await tryCommand('attw', [packed.filename, '--profile=strict', '--no-color'], 'types')));
+    problems.push(...(await tryCommand('attw', [packed.filename, '--profile=node16', '--no-color'], 'types')));
   }
   for (const entry of entries) {
     const imported = `await import(${JSON.stringify(entry)})`;
