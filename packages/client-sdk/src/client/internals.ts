@@ -8,7 +8,7 @@ import type { Drain } from '../engine/work/shutdown-drain.ts';
 import type { DeferredClose } from './deferred-close.ts';
 
 /** The release of this package. A patch release must not change {@link Internals}. */
-export const RELEASE = '0.14';
+export const RELEASE = '0.15';
 
 /**
  * The key of {@link Internals} on a client, a session or a transaction. The symbols are registered,
