@@ -220,6 +220,9 @@ export { ResultEncoder } from './replies/result-encoder.ts';
 export { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './replies/pack-set-result.ts';
 export type { ErrorResult, OperationResult, Result, TransactionResult } from './replies/results.ts';
 export {
+  KIND_NAME_HISTORY,
+  KIND_PLAN_LEVEL,
+  KIND_RAISE_LEVEL,
   KIND_SET_LIMITS,
   type ClusterLimits,
   type HistoryName,
