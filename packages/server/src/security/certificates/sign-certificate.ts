@@ -27,6 +27,12 @@ const BACKDATED_MS = 3_600_000;
 const COMMON_NAME_LENGTH_MAX = 64;
 
 /**
+ * The library takes no `Date` of another realm, as under Jest, but it takes milliseconds, except 0.
+ * A certificate has only whole seconds, so 1 gives the same time.
+ */
+const timeOf = (ms: number): Date => (ms || 1) as unknown as Date;
+
+/**
  * Generates a key and a certificate for it. Without `authority`, the certificate is self-signed.
  */
 export async function signCertificate(subject: Subject, authority?: Pems): Promise<Pems> {
@@ -41,9 +47,8 @@ export async function signCertificate(subject: Subject, authority?: Pems): Promi
   const certificate = await x509.X509CertificateGenerator.create({
     subject: name,
     issuer: issuer?.subjectName ?? name,
-    // The library also takes milliseconds, but no `Date` of another realm, as under Jest.
-    notBefore: (Math.min(Date.now(), subject.expiresAtMs) - BACKDATED_MS) as unknown as Date,
-    notAfter: Math.min(subject.expiresAtMs, issuer?.notAfter.getTime() ?? Infinity) as unknown as Date,
+    notBefore: timeOf(Math.min(Date.now(), subject.expiresAtMs) - BACKDATED_MS),
+    notAfter: timeOf(Math.min(subject.expiresAtMs, issuer?.notAfter.getTime() ?? Infinity)),
     publicKey: keys.publicKey,
     signingKey: authority && issuer ? await importKey(authority.key, issuer) : keys.privateKey,
     signingAlgorithm: P256,
