@@ -43,6 +43,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
   'packages/cli/src/output/job-tables.ts': 'JSON that it has just written itself',
   'packages/client-sdk/src/client/typed-znode/round-trip-check.ts': 'JSON that an edit has just written',
+  'packages/client-sdk/src/client/watch/mirror-values.ts': 'calls the codec of typed znodes, and catches its errors',
   'packages/client-sdk/src/recipes/service-discovery.ts': 'JSON that it has just written itself',
   'packages/server/src/coordination/lock-queue/lock-queues.ts': 'TextDecoder, which takes any bytes',
   'packages/wire/src/paths/lock-entries.ts': 'one anchored pattern, which returns undefined for any other text',
