@@ -128,6 +128,9 @@ describe('a handover waits', () => {
     const wait = track(handover.untilWritten('/lock'));
     await advance(80_000);
     expect([wait.status, session.signal.aborted, timeouts()]).toEqual(['pending', false, 0]);
+    // The client reconnects after a random delay, so the write may be between two streams.
+    const resent = () => cluster.stream.received.includes('delete /earlier') && !cluster.stream.isClosed;
+    for (let ms = 0; ms < 10_000 && !resent(); ms += 10) await advance(10);
     cluster.streams.findLast(({ received }) => received.includes('delete /earlier'))!.sendReplies(DELETED);
     await advance();
     expect(wait.status).toBe('resolved');
