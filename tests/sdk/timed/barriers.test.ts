@@ -406,6 +406,14 @@ for (const end of ['closed', 'killed'])
     await Promise.all(all.map((each) => each.leave()));
   });
 
+it('a participant of a deleted round admits nobody to a later one', async ({ admin }) => {
+  await (await participant(admin, 1)).enter();
+  await admin.deleteRecursive('/round');
+  await addEntry(await admin.session(), 'admits');
+  await admin.create('/round/open', 'admits');
+  expect(await isPending((await participant(admin)).enter())).toBe(true);
+});
+
 it('neither an ordinary wait nor a restart of all participants warns', async ({ admin, logged, sessions }) => {
   const entering = (await participant(admin)).enter();
   await sleep(2_000);

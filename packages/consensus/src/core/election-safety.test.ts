@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createContext, zxidOf } from '../testing/sample-core-context.ts';
+import { ConsensusCore } from './consensus-core.ts';
 import { Election } from './election.ts';
 import { Leader } from './leader/leader.ts';
 import { Learner } from './learner.ts';
@@ -148,6 +149,29 @@ it.each([
     vote: { leader: rival, epoch: 4, zxid: ctx.last },
   });
   expect(ctx.transition?.to).toBe(role);
+});
+
+it.each([
+  ['looking', 'leading'],
+  ['following', 'leading'],
+  ['leading', 'looking'],
+] as const)('a leader without an epoch yields only to a server that leads: %s', (state, role) => {
+  const { options, last, committed } = createContext();
+  const core = new ConsensusCore(options, {
+    acceptedEpoch: 4,
+    currentEpoch: 4,
+    lastZxid: last,
+    committed,
+    damaged: false,
+  });
+  for (const peer of [1, 3]) core.step({ kind: 'peerUp', peer });
+  const ownVote = { ...voteFor(2), vote: { leader: 2, epoch: 4, zxid: last } };
+  for (const from of [1, 3]) core.step({ kind: 'message', from, message: ownVote });
+  core.takeReady();
+  expect(core.status.role).toBe('leading');
+  core.step({ kind: 'message', from: 3, message: { ...voteFor(3), state } });
+  core.takeReady();
+  expect(core.status.role).toBe(role);
 });
 
 it.each<[string, [from: number, vote: number][], string | undefined]>([
