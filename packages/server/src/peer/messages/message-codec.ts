@@ -8,8 +8,8 @@ import { peerErrorOf } from '../peer-error.ts';
 const STATES = ['looking', 'following', 'leading'] as const;
 const STANDINGS = ['voter', 'fresh', 'damaged'] as const satisfies readonly Standing[];
 const SYNC_MODES = ['diff', 'trunc', 'snap'] as const;
-const ZXID_BYTES = 8;
-const ATTEMPT_BYTES = 8;
+/** The space reserved for the fields of any message but `append`. A frame takes what it needs. */
+const FIELD_BYTES_MAX = 64;
 
 /**
  * Encodes a consensus message as one frame. The log records of an `append` are encoded on first
@@ -47,8 +47,8 @@ function encodeAppend(writer: FrameWriter, attempt: number, committed: Zxid, blo
 }
 
 function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'append' }>): void {
+  writer.open(FRAME[message.kind], FIELD_BYTES_MAX);
   if (message.kind === 'notification') {
-    writer.open(FRAME.notification, 1 + 8 + 2 + 4 + ZXID_BYTES + 1);
     writer.u8(STATES.indexOf(message.state));
     writer.u53(message.round);
     writer.u16(message.vote.leader);
@@ -57,9 +57,6 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
     writer.u8(STANDINGS.indexOf(message.standing));
     return;
   }
-  // A `leaving` frame without a successor omits the field.
-  const successor = message.kind === 'leaving' ? message.successor : undefined;
-  writer.open(FRAME[message.kind], FIELD_BYTES[message.kind] + (successor === undefined ? 0 : 2));
   writer.u53(message.attempt);
   switch (message.kind) {
     case 'followerInfo':
@@ -107,31 +104,13 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
       writer.zxid(message.zxid);
       break;
     case 'leaving':
-      if (successor !== undefined) writer.u16(successor);
+      // A `leaving` frame without a successor omits the field.
+      if (message.successor !== undefined) writer.u16(message.successor);
       break;
     case 'refuse':
       break;
   }
 }
-
-/** The total size in bytes of the fields of each kind of message. */
-const FIELD_BYTES = {
-  followerInfo: ATTEMPT_BYTES + 4 + 1,
-  leaderInfo: ATTEMPT_BYTES + 4,
-  ackEpoch: ATTEMPT_BYTES + 4 + 1 + 4 + ZXID_BYTES + 1,
-  sync: ATTEMPT_BYTES + 1 + ZXID_BYTES,
-  newLeader: ATTEMPT_BYTES + 4 + ZXID_BYTES,
-  ackNewLeader: ATTEMPT_BYTES + 4 + ZXID_BYTES,
-  upToDate: ATTEMPT_BYTES + ZXID_BYTES,
-  ack: ATTEMPT_BYTES + ZXID_BYTES,
-  commit: ATTEMPT_BYTES + ZXID_BYTES,
-  ping: ATTEMPT_BYTES + 8 + ZXID_BYTES,
-  pong: ATTEMPT_BYTES + 8,
-  readRequest: ATTEMPT_BYTES + 8,
-  readReply: ATTEMPT_BYTES + 8 + ZXID_BYTES,
-  leaving: ATTEMPT_BYTES,
-  refuse: ATTEMPT_BYTES,
-} as const;
 
 /**
  * Decodes a consensus message, or returns undefined if the frame is of another kind. Decoded log
