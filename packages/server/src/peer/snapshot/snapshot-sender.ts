@@ -19,21 +19,33 @@ export async function streamSnapshot(
   limits: ResolvedPeerLimits,
   signal: AbortSignal,
 ): Promise<void> {
-  const outcome = watchReceiver(frames);
   const stalled = (): void =>
     frames.close(
       new PeerError('SNAPSHOT_STALLED', `the snapshot transfer made no progress for ${limits.snapshotStallMs} ms`),
     );
   const stall = new StallTimer(limits.snapshotStallMs, stalled);
+  let consumedBytes = 0;
+  /** True from the end frame until the receiver has consumed everything, and starts to install. */
+  let isDraining = false;
+  const checkConsumed = (): void => {
+    if (!isDraining || consumedBytes < snapshot.sizeBytes) return;
+    isDraining = false;
+    stall.restart(limits.snapshotInstallMs);
+  };
+  const installed = whenInstalled(frames, (bytes) => {
+    if (bytes > consumedBytes) stall.progress();
+    consumedBytes = bytes;
+    checkConsumed();
+  });
   const onAbort = (): void =>
     frames.close(new PeerError('SNAPSHOT_ABORTED', 'the snapshot transfer was aborted', { cause: signal.reason }));
   signal.addEventListener('abort', onAbort);
   if (signal.aborted) onAbort();
-  outcome.onProgress = () => stall.progress();
   try {
-    await sendChunks(frames, snapshot, limits.snapshotFrameBytes, outcome.done, () => stall.progress());
-    outcome.onConsumed(snapshot.sizeBytes, () => stall.restart(limits.snapshotInstallMs));
-    await outcome.done;
+    await sendChunks(frames, snapshot, limits.snapshotFrameBytes, installed, () => stall.progress());
+    isDraining = true;
+    checkConsumed();
+    await installed;
   } finally {
     signal.removeEventListener('abort', onAbort);
     stall.stop();
@@ -42,28 +54,11 @@ export async function streamSnapshot(
 }
 
 /**
- * Tracks the responses of a snapshot's receiver: progress reports, then a confirmation or a
- * refusal.
+ * Reads the responses of a snapshot's receiver: progress reports, then a confirmation or a refusal.
+ * Resolves when the receiver has installed the snapshot. Rejects if it refuses or the connection
+ * closes.
  */
-interface ReceiverWatch {
-  /**
-   * Resolves when the receiver has installed the snapshot. Rejects if it refuses or the connection
-   * closes.
-   */
-  readonly done: Promise<void>;
-  onProgress: () => void;
-  /** Calls `callback` once, when the receiver reports that it has consumed `bytes` bytes. */
-  onConsumed(bytes: number, callback: () => void): void;
-}
-
-function watchReceiver(frames: FrameSocket): ReceiverWatch {
-  let consumedBytes = 0;
-  let wanted: { readonly bytes: number; readonly callback: () => void } | undefined;
-  const check = (): void => {
-    if (wanted === undefined || consumedBytes < wanted.bytes) return;
-    wanted.callback();
-    wanted = undefined;
-  };
+function whenInstalled(frames: FrameSocket, onAlive: (consumedBytes: number) => void): Promise<void> {
   const done = new Promise<void>((resolve, reject) => {
     frames.onClosed(reject);
     frames.read((frame) => {
@@ -72,10 +67,7 @@ function watchReceiver(frames: FrameSocket): ReceiverWatch {
         if (cursor.kind === FRAME.snapshotInstalled) {
           resolve();
         } else if (cursor.kind === FRAME.snapshotAlive) {
-          const bytes = decodeSnapshotAlive(cursor);
-          if (bytes > consumedBytes) watch.onProgress();
-          consumedBytes = bytes;
-          check();
+          onAlive(decodeSnapshotAlive(cursor));
         } else {
           throw cursor.kind === FRAME.refusal
             ? decodeRefusal(cursor)
@@ -88,15 +80,7 @@ function watchReceiver(frames: FrameSocket): ReceiverWatch {
   });
   // Prevent an unhandled rejection if the transfer fails before `done` is awaited.
   done.catch(() => undefined);
-  const watch: ReceiverWatch = {
-    done,
-    onProgress: () => undefined,
-    onConsumed: (bytes, callback) => {
-      wanted = { bytes, callback };
-      check();
-    },
-  };
-  return watch;
+  return done;
 }
 
 /** Sends all chunks of the snapshot and the end frame. Rejects if the connection closes first. */
