@@ -3,7 +3,7 @@ import type { Logger } from '../../base/logging/logger.ts';
 import { HANDSHAKE_FRAME_BYTES_MAX } from '../frames/frame.ts';
 import { FrameSocket } from './frame-socket.ts';
 import { acceptHandshake, afterMagic, type LocalIdentity, type IncomingPeer } from './handshake.ts';
-import { isMisconfiguration, isRoutine, PeerError, peerErrorOf } from '../peer-error.ts';
+import { logLevelOf, PeerError, peerErrorOf } from '../peer-error.ts';
 import type { ResolvedPeerLimits } from '../peer-limits.ts';
 
 /**
@@ -129,8 +129,6 @@ export class Acceptor {
     }
     if (this.#logged.size >= LOG_MEMORY_MAX) this.#logged.clear();
     this.#logged.set(key, nowMs);
-    if (isMisconfiguration(error.code)) this.#logger.error(fields, error.message);
-    else if (isRoutine(error.code)) this.#logger.info(fields, error.message);
-    else this.#logger.warn(fields, error.message);
+    this.#logger[logLevelOf(error.code)](fields, error.message);
   }
 }
