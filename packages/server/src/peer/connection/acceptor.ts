@@ -14,33 +14,29 @@ const LOG_INTERVAL_MS = 10_000;
 /** How many (host, error code) pairs the log throttle remembers before it is reset. */
 const LOG_MEMORY_MAX = 1_024;
 
+interface AcceptorOptions {
+  readonly local: LocalIdentity;
+  readonly limits: ResolvedPeerLimits;
+  readonly logger: Logger;
+  /**
+   * Called for each authenticated peer, while reading from its socket is paused. It accepts the
+   * connection, or resolves with the reason to refuse it.
+   */
+  readonly admit: (frames: FrameSocket, incoming: IncomingPeer) => Promise<PeerError | undefined>;
+}
+
 /**
  * Runs the handshake on incoming peer connections, with a timeout and a limit on concurrent
  * handshakes.
  */
 export class Acceptor {
-  readonly #local: LocalIdentity;
-  readonly #limits: ResolvedPeerLimits;
-  readonly #logger: Logger;
-  readonly #admit: (frames: FrameSocket, incoming: IncomingPeer) => Promise<PeerError | undefined>;
+  readonly #options: AcceptorOptions;
   readonly #pending = new Set<FrameSocket>();
   readonly #logged = new Map<string, number>();
   #stopped = false;
 
-  /**
-   * @param options - `admit` is called for each authenticated peer, while reading from its socket
-   *   is paused. It accepts the connection, or resolves with the reason to refuse it.
-   */
-  constructor(options: {
-    readonly local: LocalIdentity;
-    readonly limits: ResolvedPeerLimits;
-    readonly logger: Logger;
-    readonly admit: (frames: FrameSocket, incoming: IncomingPeer) => Promise<PeerError | undefined>;
-  }) {
-    this.#local = options.local;
-    this.#limits = options.limits;
-    this.#logger = options.logger;
-    this.#admit = options.admit;
+  constructor(options: AcceptorOptions) {
+    this.#options = options;
   }
 
   /**
@@ -56,8 +52,8 @@ export class Acceptor {
       socket.destroy();
       return;
     }
-    const sizes = { frameBytesMax: HANDSHAKE_FRAME_BYTES_MAX, bufferedBytesMax: this.#limits.bufferedBytesMax };
-    const frames = new FrameSocket(socket, sizes, first);
+    const { bufferedBytesMax } = this.#options.limits;
+    const frames = new FrameSocket(socket, { frameBytesMax: HANDSHAKE_FRAME_BYTES_MAX, bufferedBytesMax }, first);
     if (this.#stopped) {
       frames.refuse(new PeerError('STOPPING', 'the server is shutting down and accepts no peer connections'));
       return;
@@ -79,18 +75,16 @@ export class Acceptor {
    * milliseconds, so the oldest is the most likely to be stuck or hostile.
    */
   #dropOldestIfFull(): void {
-    if (this.#pending.size < this.#limits.handshakesMax) return;
-    for (const oldest of this.#pending) {
-      oldest.refuse(
-        new PeerError('OVERLOADED', 'too many peer handshakes are in progress, so the oldest one was dropped'),
-      );
-      this.#pending.delete(oldest);
-      return;
-    }
+    const [oldest] = this.#pending;
+    if (oldest === undefined || this.#pending.size < this.#options.limits.handshakesMax) return;
+    oldest.refuse(
+      new PeerError('OVERLOADED', 'too many peer handshakes are in progress, so the oldest one was dropped'),
+    );
+    this.#pending.delete(oldest);
   }
 
   async #handshake(frames: FrameSocket, onAuthenticated: (() => void) | undefined): Promise<void> {
-    const { handshakeTimeoutMs } = this.#limits;
+    const { handshakeTimeoutMs } = this.#options.limits;
     const timer = setTimeout(() => {
       frames.close(
         new PeerError('HANDSHAKE_TIMEOUT', `an incoming peer handshake timed out after ${handshakeTimeoutMs} ms`),
@@ -98,8 +92,8 @@ export class Acceptor {
     }, handshakeTimeoutMs);
     let incoming: IncomingPeer | undefined;
     try {
-      incoming = await acceptHandshake(frames, this.#local);
-      frames.frameBytesMax = this.#limits.frameBytesMax;
+      incoming = await acceptHandshake(frames, this.#options.local);
+      frames.frameBytesMax = this.#options.limits.frameBytesMax;
     } catch (error) {
       this.#refuse(frames, peerErrorOf(error, 'MALFORMED_FRAME'));
       return;
@@ -113,7 +107,7 @@ export class Acceptor {
     }
     onAuthenticated?.();
     // Outside the `try`, so that a bug in `admit` is not reported as a protocol error by the peer.
-    const refusal = await this.#admit(frames, incoming);
+    const refusal = await this.#options.admit(frames, incoming);
     if (refusal !== undefined) this.#refuse(frames, refusal);
   }
 
@@ -124,11 +118,11 @@ export class Acceptor {
     const loggedMs = this.#logged.get(key);
     const fields = { event: 'peer_refused', address: frames.remote, code: error.code };
     if (loggedMs !== undefined && nowMs - loggedMs < LOG_INTERVAL_MS) {
-      this.#logger.debug(fields, error.message);
+      this.#options.logger.debug(fields, error.message);
       return;
     }
     if (this.#logged.size >= LOG_MEMORY_MAX) this.#logged.clear();
     this.#logged.set(key, nowMs);
-    this.#logger[logLevelOf(error.code)](fields, error.message);
+    this.#options.logger[logLevelOf(error.code)](fields, error.message);
   }
 }
