@@ -12,7 +12,8 @@ const U53_HIGH_MAX = 0x1f_ffff;
  */
 export class FrameCursor {
   readonly kind: number;
-  readonly #frame: Buffer;
+  /** The bytes of the whole frame, starting at its checksum. */
+  readonly frame: Buffer;
   #at = FRAME_FIXED_BYTES;
 
   /**
@@ -25,12 +26,7 @@ export class FrameCursor {
     if (crc32(checked, frame.byteLength) !== frame.readUInt32LE(0)) {
       throw new PeerError('CORRUPT_FRAME', `a peer frame of ${frame.byteLength} bytes has a wrong checksum`);
     }
-    this.#frame = frame;
-  }
-
-  /** The bytes of the whole frame, starting at its checksum. */
-  get frame(): Buffer {
-    return this.#frame;
+    this.frame = frame;
   }
 
   get offset(): number {
@@ -38,19 +34,19 @@ export class FrameCursor {
   }
 
   get remaining(): number {
-    return this.#frame.byteLength - this.#at;
+    return this.frame.byteLength - this.#at;
   }
 
   u8(): number {
-    return this.#frame.readUInt8(this.#advance(1));
+    return this.frame.readUInt8(this.#advance(1));
   }
 
   u16(): number {
-    return this.#frame.readUInt16LE(this.#advance(2));
+    return this.frame.readUInt16LE(this.#advance(2));
   }
 
   u32(): number {
-    return this.#frame.readUInt32LE(this.#advance(4));
+    return this.frame.readUInt32LE(this.#advance(4));
   }
 
   zxid(): Zxid {
@@ -67,7 +63,7 @@ export class FrameCursor {
   /** Reads `length` bytes. The result shares memory with the frame. */
   bytes(length: number): Buffer {
     const at = this.#advance(length);
-    return this.#frame.subarray(at, at + length);
+    return this.frame.subarray(at, at + length);
   }
 
   /** Reads a one-byte index and returns that element of `values`. */
@@ -98,7 +94,7 @@ export class FrameCursor {
 
   #advance(bytes: number): number {
     const at = this.#at;
-    if (bytes < 0 || bytes > this.#frame.byteLength - at) throw this.fault('it ends before its last field');
+    if (bytes < 0 || bytes > this.frame.byteLength - at) throw this.fault('it ends before its last field');
     this.#at = at + bytes;
     return at;
   }
