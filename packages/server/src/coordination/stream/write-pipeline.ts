@@ -1,21 +1,14 @@
-import type { ServerId, Zxid } from '@zkl/consensus';
+import type { Zxid } from '@zkl/consensus';
 import { decodeResult, zxidOfSetResult, type ErrorCode, type Result } from '@zkl/wire';
-import type { Assert } from '../../base/assert.ts';
 import type { ForwardReply } from '../../peer/messages/forward-reply.ts';
-import type { ClusterView } from '../../replica/cluster-view.ts';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal-reply.ts';
+import type { WritePathDependencies } from '../request/write-path.ts';
 import { afterRefusal, leaderForWrites, Backoff, RETRY_NEEDS_ID, type AfterRefusal } from '../request/write-retry.ts';
-import { WriteSender, type WriteWindow } from '../request/write-window.ts';
+import { WriteSender } from '../request/write-window.ts';
 import type { StreamWrite } from './stream-write.ts';
 
 /** The server components that carry a stream's writes to the leader. */
-export interface WritePipelineDependencies {
-  readonly assert: Assert;
-  readonly view: ClusterView;
-  readonly window: WriteWindow;
-  readonly propose: (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
-  readonly forward: (to: ServerId, operation: Uint8Array, done: (reply: ForwardReply) => void) => void;
-}
+type WritePipelineDependencies = Pick<WritePathDependencies, 'assert' | 'view' | 'window' | 'propose' | 'forward'>;
 
 /** Delay before writes are resent that a server rejected because it is not the leader. */
 const RETRY_MS = 10;
