@@ -39,14 +39,7 @@ export function parentOf(path: string): string | undefined {
 /** Whether a change of this type at this path must be reported to the watch. */
 export function matches(spec: WatchSpec, type: ChangeType, path: string): boolean {
   if ((spec.types & TYPE_BITS[type]) === 0) return false;
-  switch (spec.scope) {
-    case 'node':
-      return path === spec.path;
-    case 'children':
-      return path === spec.path ? type !== 'set' : parentOf(path) === spec.path;
-    case 'subtree':
-      return inSubtree(spec.path, path);
-  }
+  return path === spec.path ? spec.scope !== 'children' || type !== 'set' : inScope(spec, path);
 }
 
 /** Whether the znode at `path` is covered by the watch. The watched path itself always is. */
