@@ -78,7 +78,7 @@ export class CatchUp {
     const dispatcher = this.#dispatcher;
     do {
       if (this.#joined.size === 0 && !this.#begin()) return;
-      if (dispatcher.position < this.#source.first) this.#resetJoined();
+      if (dispatcher.position < this.#source.first) for (const watcher of this.#joined) this.#reset(watcher);
       this.#join();
       if (this.#joined.size === 0) continue;
       const end = this.#ahead.at(-1)?.cursor ?? this.#source.end;
@@ -126,15 +126,8 @@ export class CatchUp {
     }
   }
 
-  #resetJoined(): void {
-    for (const watcher of this.#joined) {
-      this.#leave(watcher);
-      this.#reset(watcher);
-    }
-  }
-
   #reset(watcher: Watcher): void {
-    watcher.isCatchingUp = false;
+    this.#leave(watcher);
     this.#events.onEvicted(watcher);
   }
 
