@@ -1,5 +1,6 @@
 import { CommandReader, encodeCommand, HAS_SESSION, KIND_MASK, KIND_SESSION_CLOSE, tagOf } from '@zkl/wire';
 import { hasImplicitMarker } from '@zkl/wire/internal';
+import type { ProposalRefusal } from '../../base/proposal-reply.ts';
 import type { LevelGate } from '../../replica/feature-levels/level-gate.ts';
 import type { DataLimit } from './data-limit.ts';
 import type { Propose, SessionEndings } from '../session/stepwise-session-close.ts';
@@ -43,26 +44,21 @@ export class ProposalGate {
   }
 
   readonly propose: Propose = (operation, done) => {
-    const { isLeading, isLoading, levelGate, isCaughtUp } = this.#dependencies;
-    if (levelGate.refusal(operation[0]) !== undefined) {
-      // A server that has not caught up may see an outdated feature level, so let the write retry.
-      const reason = isCaughtUp() ? 'levelTooLow' : 'notLeader';
-      queueMicrotask(() => done({ kind: 'refused', reason }));
-      return;
-    }
-    if (isLoading()) {
-      // The data size limit and the batching of joins read znodes. The sender retries the write.
-      const reason = isLeading() ? 'overloaded' : 'notLeader';
-      queueMicrotask(() => done({ kind: 'refused', reason }));
-      return;
-    }
-    if (this.#dependencies.awaitsImplicitContainers?.() === true && hasImplicitMarker(this.#reader, operation)) {
-      // The marker would be ignored, and a value at the cluster's first lock would be deleted.
-      queueMicrotask(() => done({ kind: 'refused', reason: 'overloaded' }));
-      return;
-    }
-    this.#waiting.submit(operation, done);
+    const reason = this.#refusalOf(operation);
+    if (reason === undefined) this.#waiting.submit(operation, done);
+    else queueMicrotask(() => done({ kind: 'refused', reason }));
   };
+
+  #refusalOf(operation: Uint8Array): ProposalRefusal | undefined {
+    const { isLeading, isLoading, levelGate, isCaughtUp, awaitsImplicitContainers } = this.#dependencies;
+    // A server that has not caught up may see an outdated feature level, so let the write retry.
+    if (levelGate.refusal(operation[0]) !== undefined) return isCaughtUp() ? 'levelTooLow' : 'notLeader';
+    // The data size limit and the batching of joins read znodes. The sender retries the write.
+    if (isLoading()) return isLeading() ? 'overloaded' : 'notLeader';
+    // The marker would be ignored, and a value at the cluster's first lock would be deleted.
+    if (awaitsImplicitContainers?.() === true && hasImplicitMarker(this.#reader, operation)) return 'overloaded';
+    return undefined;
+  }
 
   readonly #offer: Offer = (operation, done, isDrained) => {
     const { propose, dataLimit, isLeading } = this.#dependencies;
