@@ -1,4 +1,4 @@
-import { compareZxid, type Zxid } from '@zkl/consensus';
+import { compareZxid, sameZxid, type Zxid } from '@zkl/consensus';
 import { LOCK_ENTRY_PREFIX, type Compare, type TransactionOperation } from '@zkl/wire';
 import { formatEntryName, IMPLICIT_MARKER } from '@zkl/wire/internal';
 import { badArguments, rejected } from '../../base/errors/request-failure.ts';
@@ -121,7 +121,7 @@ export class Acquisition {
         else if (wasLinearizable) return queue;
         else linearizable = true;
       } else if (joined && compareZxid(own.czxid, joined.czxid) < 0) await this.#withdraw(joined, own);
-      else if (isSame(own.session, this.#confirmed?.session)) return queue;
+      else if (this.#confirmed && sameZxid(own.session, this.#confirmed.session)) return queue;
       else if (!this.#isRepeatOf(own)) {
         // A lagging server may still have an entry that was released.
         if (wasLinearizable && isQueued(this.#call.state, own)) throw new LockError(ID_IN_USE);
@@ -148,7 +148,7 @@ export class Acquisition {
       call.authorize(this.#parameters.path);
       const lease = { session: own.session, secret: this.#secret };
       const readAgain = (): Promise<QueueView> =>
-        this.#readQueue(false, ({ czxid }) => isAlive && isSame(czxid, own.czxid));
+        this.#readQueue(false, ({ czxid }) => isAlive && sameZxid(czxid, own.czxid));
       if (!isAlive || !isQueued(state, own) || (holder && !isQueued(state, holder))) queue = await readAgain();
       else if (holder === undefined)
         return {
@@ -184,7 +184,7 @@ export class Acquisition {
   }
 
   #isEnding(session: Zxid): boolean {
-    return this.#ending.some((ending) => isSame(ending, session));
+    return this.#ending.some((ending) => sameZxid(ending, session));
   }
 
   #isRepeatOf({ path, name }: Entry): boolean {
@@ -296,8 +296,4 @@ export class Acquisition {
     // If this fails, the session expires, and blocks nobody until then.
     if (session !== undefined) await this.#call.write({ kind: 'sessionClose' }, session).catch(() => undefined);
   }
-}
-
-function isSame(one: Zxid, other: Zxid | undefined): boolean {
-  return other !== undefined && compareZxid(one, other) === 0;
 }

@@ -13,6 +13,7 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { rejected, type Failure } from '../../base/errors/request-failure.ts';
 import type { Logger } from '../../base/logging/logger.ts';
 import type { ClusterView } from '../../replica/cluster-view.ts';
+import { LogThrottle } from '../../replica/identity/log-throttle.ts';
 import { EpochGaps } from './epoch-gaps.ts';
 
 /** The server components that `RollbackDetector` needs. */
@@ -32,8 +33,6 @@ export interface SeenZxid {
   readonly history: Uint8Array | undefined;
 }
 
-const LOG_EVERY_MS = 60_000;
-
 /** Checks the zxids that clients present against the log. */
 export class RollbackDetector {
   readonly #dependencies: RollbackDetectorDependencies;
@@ -41,7 +40,7 @@ export class RollbackDetector {
   /** The highest zxid that was presented before it was applied, and may belong to a past epoch. */
   #awaited: Zxid = ZXID_ZERO;
   #writtenInEpoch = 0;
-  #loggedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #throttle = new LogThrottle();
 
   constructor(dependencies: RollbackDetectorDependencies) {
     this.#dependencies = dependencies;
@@ -158,9 +157,7 @@ export class RollbackDetector {
   }
 
   #log(lost: Zxid): void {
-    const nowMs = performance.now();
-    if (nowMs - this.#loggedAtMs < LOG_EVERY_MS) return;
-    this.#loggedAtMs = nowMs;
+    if (!this.#throttle.isDue('rollback_detected')) return;
     const zxid = formatZxid(lost);
     this.#dependencies.logger.warn(
       { event: 'rollback_detected', zxid },

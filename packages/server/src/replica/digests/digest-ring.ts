@@ -84,9 +84,8 @@ export class DigestRing {
   /** All recorded digests without duplicates, oldest first. */
   get points(): readonly DigestPoint[] {
     const points = new Set([...this.#levels].reverse().flat());
-    return [...points]
-      .sort((a, b) => a.zxid.epoch - b.zxid.epoch || a.zxid.counter - b.zxid.counter)
-      .map(({ zxid, lanes }) => ({ zxid, digest: hexOf(lanes) }));
+    const sorted = [...points].sort((a, b) => compareZxid(a.zxid, b.zxid));
+    return sorted.map(({ zxid, lanes }) => ({ zxid, digest: hexOf(lanes) }));
   }
 
   #answerPending(): void {

@@ -196,9 +196,7 @@ export class MembersController {
   async #probeSelf(isAnnounced: boolean): Promise<LeaderReply | undefined> {
     const { options, membership, transport } = this.#dependencies;
     const address = formatAddress(options.ownAddress);
-    const isListed = membership.currentList.members.some(
-      (one) => one.id === membership.selfId && one.address === address,
-    );
+    const isListed = membership.entryOf(membership.selfId)?.address === address;
     if (isListed || !(isAnnounced || membership.zxid === undefined)) return undefined;
     return this.#obstacle ?? this.#probe(address, transport.incarnationOf(membership.selfId));
   }
