@@ -1,18 +1,8 @@
 import { ifPermitted } from '../../base/runtime/try-node-api.ts';
 
-/** The part of `node:os` that this file needs. */
-interface System {
-  /** Seconds since boot, including time in system sleep. */
-  uptime(): number;
-}
-
-interface Runtime {
-  readonly process?: { readonly getBuiltinModule?: (name: string) => System | undefined };
-}
-
 /** Looked up at run time instead of imported, because browsers run this code too. */
 const system = ifPermitted(() => {
-  const os = (globalThis as Runtime).process?.getBuiltinModule?.('node:os');
+  const os = globalThis.process?.getBuiltinModule?.('node:os');
   return os?.uptime() ? os : undefined;
 });
 

@@ -1,6 +1,5 @@
 import { pathHint } from '@zkl/wire/internal';
 import { badArguments, onlyKnown } from '../../base/options/validate.ts';
-import { loadBuiltin } from '../connection/load-builtin.ts';
 import { requireToken } from './token-source.ts';
 
 /** Replaces `tokenFile` with a `token` that reads the file. @throws {@link BadArgumentsError} */
@@ -14,13 +13,14 @@ export function withTokenOfFile(credentials: unknown): unknown {
     throw badArguments('credentials.tokenFile is not a string', 'Pass the path of a file');
   const first = readToken(tokenFile);
   // A pipe can be read only once.
-  return { ...rest, token: loadBuiltin('node:fs').statSync(tokenFile).isFile() ? () => readToken(tokenFile) : first };
+  const isFile = process.getBuiltinModule('node:fs').statSync(tokenFile).isFile();
+  return { ...rest, token: isFile ? () => readToken(tokenFile) : first };
 }
 
 function readToken(file: string): string {
   let text: string;
   try {
-    text = loadBuiltin('node:fs').readFileSync(file, 'latin1');
+    text = process.getBuiltinModule('node:fs').readFileSync(file, 'latin1');
   } catch (error) {
     const cause = pathHint(file) ?? (error as Error).message;
     throw badArguments(`The token file cannot be read: ${cause}`, 'Pass the path of a file');

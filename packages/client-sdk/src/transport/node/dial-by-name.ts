@@ -1,7 +1,6 @@
 import type { LookupAddress, LookupOptions, Resolver } from 'node:dns';
 import type { Socket } from 'node:net';
 import { isServiceName } from '../../base/options/srv-record-name.ts';
-import { loadBuiltin } from '../connection/load-builtin.ts';
 import type { Dial } from './dial.ts';
 import { SrvSelector } from './srv-selection.ts';
 
@@ -21,7 +20,7 @@ export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) 
     return known;
   };
   const lookupInTurn = (host: string, options: LookupOptions, onLookup: OnLookup): void =>
-    loadBuiltin('node:dns').lookup(host, { ...options, all: true }, (error, addresses) => {
+    process.getBuiltinModule('node:dns').lookup(host, { ...options, all: true }, (error, addresses) => {
       if (error) return onLookup(error, []);
       const inTurn = withTurn(addresses, turnsOf(host));
       const [first] = inTurn;
@@ -50,7 +49,7 @@ export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) 
  * process alive, and the queries of the default resolver cannot be cancelled.
  */
 function resolverFor(socket: Socket): Resolver {
-  const dns = loadBuiltin('node:dns');
+  const dns = process.getBuiltinModule('node:dns');
   const resolver = new dns.Resolver();
   // Call it through the module object, because `dns.setServers` replaces the function.
   const servers = dns.getServers();

@@ -1,3 +1,8 @@
+/**
+ * The transport loads the modules of Node.js that not every client needs on first use, with
+ * `process.getBuiltinModule`. An `import` would also load the parts that a module itself defers,
+ * such as `fs.promises`.
+ */
 import { toBinary, type DescMessage, type DescMethodBiDiStreaming, type MessageShape } from '@bufbuild/protobuf';
 import { Socket } from 'node:net';
 import { ownRefusal } from '../errors/call-failure.ts';
