@@ -4,7 +4,7 @@ import { AttachResponseSchema, ErrorDetailSchema, Outcome } from '@zkl/protocol'
 import { appendReply, ByteWriter, FrameCutter } from '@zkl/wire';
 import * as fc from 'fast-check';
 import { MalformedReply } from '../../../packages/client-sdk/src/engine/cluster/unary-request.ts';
-import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.ts';
+import type { Channel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.ts';
 import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.ts';
 import { readGrpcStatus } from '../../../packages/client-sdk/src/transport/http2/grpc-status.ts';
 import { decodeText } from '../../../packages/client-sdk/src/engine/codec/znode-data.ts';
@@ -140,7 +140,7 @@ class Script {
         close: () => (this.closed = true),
       };
     },
-  } as unknown as StreamingChannel;
+  } as unknown as Channel;
 }
 
 const streamed = fc

@@ -160,14 +160,6 @@ export interface Channel {
   close(): void;
 }
 
-/** A channel that supports bidirectional streams. */
-export type StreamingChannel = Channel & Required<Pick<Channel, 'openStream'>>;
-
-/** Whether a channel supports bidirectional streams. */
-export function canStream(channel: Channel): channel is StreamingChannel {
-  return channel.openStream !== undefined;
-}
-
 /** The server that a channel connects to, and the channel's settings. */
 export interface ChannelTarget {
   /**

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { CALL_GREETING, CALL_MAGIC } from '@zkl/wire';
 import { expect, it, onTestFinished } from 'vitest';
 import { nodeChannels } from '../../../transport/node/node-channel.ts';
-import { attach } from './attach-stream.ts';
+import { AttachStream } from './attach-stream.ts';
 import type { Hello, SessionStreamListener } from './session-stream.ts';
 
 const nothing = (): void => undefined;
@@ -31,7 +31,7 @@ function setUp(token?: () => Promise<string>) {
   const channel = nodeChannels(() => socket)({ url: 'http://127.0.0.1', messageBytesMax: 1_000, token });
   onTestFinished(() => channel.close());
   return {
-    open: (hello: Hello) => attach(channel, () => hello, LISTENER),
+    open: (hello: Hello) => new AttachStream(channel, hello, LISTENER),
     greet: () => socket.push(CALL_GREETING),
     async sent(): Promise<string> {
       await nextTurn();

@@ -2,12 +2,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachRequestSchema, AttachResponseSchema, SessionService } from '@zkl/protocol/lean';
 import { decodeReplies, encodeBytesField, ERROR_CODES_EDITION, onlyBytesField } from '@zkl/wire';
 import { decodeResponse, garbled } from '../../../transport/channel/call-results.ts';
-import {
-  canStream,
-  type Channel,
-  type ChannelStream,
-  type StreamingChannel,
-} from '../../../transport/channel/channel.ts';
+import type { Channel, ChannelStream } from '../../../transport/channel/channel.ts';
 import {
   LAYOUT,
   type Hello,
@@ -24,15 +19,6 @@ import { StreamLockWaiters } from './stream-lock-waiters.ts';
 const OPERATIONS_FIELD = 2;
 const REPLIES_FIELD = 3;
 
-/** Opens an `Attach` stream, if the channel supports bidirectional streams. */
-export function attach(
-  channel: Channel,
-  hello: () => Hello,
-  listener: SessionStreamListener,
-): SessionStream | undefined {
-  return canStream(channel) ? new AttachStream(channel, hello(), listener) : undefined;
-}
-
 /** A session stream that runs on one bidirectional `SessionService.Attach` call. */
 export class AttachStream implements SessionStream {
   readonly #listener: SessionStreamListener;
@@ -40,9 +26,10 @@ export class AttachStream implements SessionStream {
   #welcomed = false;
   #ended = false;
 
-  constructor(channel: StreamingChannel, hello: Hello, listener: SessionStreamListener) {
+  /** @param channel - Must have `openStream`. */
+  constructor(channel: Channel, hello: Hello, listener: SessionStreamListener) {
     this.#listener = listener;
-    this.#stream = channel.openStream(SessionService.method.attach, {
+    this.#stream = channel.openStream!(SessionService.method.attach, {
       onMessage: (message) => this.#onMessage(message),
       onDrain: () => listener.onDrain(),
       onEnd: (end) => this.#end(end),

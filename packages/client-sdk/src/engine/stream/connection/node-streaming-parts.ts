@@ -1,6 +1,6 @@
 import { ClientStreams } from '../../client-streams.ts';
 import { ConnectionPair } from '../../cluster/connection-pair.ts';
-import { attach } from './attach-stream.ts';
+import { AttachStream } from './attach-stream.ts';
 import { exchangeOverStream } from './exchange-over-stream.ts';
 import { SharedWindow } from '../shared-send-window.ts';
 import { WatchProgress } from '../watches/watch-progress.ts';
@@ -10,7 +10,7 @@ import { WatchProgress } from '../watches/watch-progress.ts';
  * bundles for browsers omit them.
  */
 export interface Streaming {
-  readonly attach: typeof attach;
+  readonly AttachStream: typeof AttachStream;
   readonly exchangeOverStream: typeof exchangeOverStream;
   readonly ClientStreams: typeof ClientStreams;
   readonly ConnectionPair: typeof ConnectionPair;
@@ -19,7 +19,7 @@ export interface Streaming {
 }
 
 export const STREAMING: Streaming = {
-  attach,
+  AttachStream,
   exchangeOverStream,
   ClientStreams,
   ConnectionPair,

@@ -251,8 +251,10 @@ export class StreamConnection {
     this.#connection = connection;
     this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
     const listener = this.#listenTo(endpoint);
-    const attached = this.#byRequests ? undefined : streaming?.attach(channel, () => this.#events.hello(), listener);
-    this.#stream = attached ?? new ExchangeStream(channel, this.#events, listener, streaming);
+    this.#stream =
+      this.#byRequests || streaming === undefined
+        ? new ExchangeStream(channel, this.#events, listener, streaming)
+        : new streaming.AttachStream(channel, this.#events.hello(), listener);
     this.armSilence();
   }
 
