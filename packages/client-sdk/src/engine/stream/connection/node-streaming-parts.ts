@@ -9,20 +9,13 @@ import { WatchProgress } from '../watches/watch-progress.ts';
  * The parts that only a client with sockets of its own needs. Its entry passes them in, so that
  * bundles for browsers omit them.
  */
-export interface Streaming {
-  readonly AttachStream: typeof AttachStream;
-  readonly exchangeOverStream: typeof exchangeOverStream;
-  readonly ClientStreams: typeof ClientStreams;
-  readonly ConnectionPair: typeof ConnectionPair;
-  readonly SharedWindow: typeof SharedWindow;
-  readonly WatchProgress: typeof WatchProgress;
-}
-
-export const STREAMING: Streaming = {
+export const STREAMING = {
   AttachStream,
   exchangeOverStream,
   ClientStreams,
   ConnectionPair,
   SharedWindow,
   WatchProgress,
-};
+} as const;
+
+export type Streaming = typeof STREAMING;
