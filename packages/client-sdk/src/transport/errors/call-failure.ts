@@ -7,8 +7,7 @@
 import { isError } from '@zkl/wire/internal';
 import type { Failed, Garbled, Refusal } from '../channel/channel.ts';
 import { refusalText } from './refusal-text.ts';
-import { makeError, type ZklError } from '../../base/api/zkl-error.ts';
-import type { ErrorOutcome } from '../../base/api/error-code.ts';
+import { makeError, type ErrorParts, type ZklError } from '../../base/api/zkl-error.ts';
 import { create } from '@bufbuild/protobuf';
 import { ErrorDetailSchema, Outcome } from '@zkl/protocol/lean';
 import { ERROR_CODES } from '@zkl/wire';
@@ -78,8 +77,10 @@ export function isClusterWide(code: string): boolean {
   return WAIT_CODES.has(code) || code === 'OUT_OF_ORDER';
 }
 
-function outcomeOf(call: CallAttempts): ErrorOutcome {
-  return call.kind === 'write' && call.mayBeApplied ? 'unknown' : 'rejected';
+/** Creates an error with the outcome, the path and the attempts of a call. */
+function callError(call: CallAttempts, parts: Omit<ErrorParts, 'outcome' | 'path' | 'attempts'>): ZklError {
+  const outcome = call.kind === 'write' && call.mayBeApplied ? 'unknown' : 'rejected';
+  return makeError({ ...parts, outcome, path: call.path, attempts: call.attempts });
 }
 
 /** The error for a server's refusal that is not retried. */
@@ -115,14 +116,11 @@ function withoutRoot(path: string, root = ''): string {
 
 /** The error for a call that was meant for a cluster UUID which has been replaced. */
 export function replacedError(call: CallAttempts): ZklError {
-  return makeError({
+  return callError(call, {
     code: 'OTHER_HISTORY',
     message: "The cluster's data were restored or replaced before a response arrived",
-    outcome: outcomeOf(call),
     retryable: true,
-    path: call.path,
     hint: 'Re-read the data that the call depends on before you retry',
-    attempts: call.attempts,
   });
 }
 
@@ -148,13 +146,10 @@ export function ownRefusal(code: string, hint: string, retryable = true): Refusa
 
 /** The error after too many invalid responses. */
 export function malformedReplyError(call: CallAttempts, failure: Garbled, address: string): ZklError {
-  return makeError({
+  return callError(call, {
     code: 'PROTOCOL',
     message: `${address} does not respond like a zkl server: ${lowerFirst(failure.reason)}`,
-    outcome: outcomeOf(call),
-    path: call.path,
     hint: 'Check that the endpoint is the client port of a zkl server, and check any proxy in between',
-    attempts: call.attempts,
     cause: failure.cause,
   });
 }
@@ -169,29 +164,19 @@ export function failureError(call: CallAttempts, failure: Failure, address: stri
     case 'lost':
       return connectionLossError(call, failure, `${address} could not be reached`);
     case 'slow':
-      return makeError({
-        code: 'TIMEOUT',
-        message: `${address} did not respond`,
-        outcome: outcomeOf(call),
-        retryable: true,
-        path: call.path,
-        attempts: call.attempts,
-      });
+      return callError(call, { code: 'TIMEOUT', message: `${address} did not respond`, retryable: true });
   }
 }
 
 function connectionLossError(call: CallAttempts, failure: Failure & { kind: 'lost' }, what: string): ZklError {
   const { cause } = failure;
   const why = isError(cause) && cause.message !== '' ? ` (${cause.message})` : '';
-  return makeError({
+  return callError(call, {
     code: 'CONNECTION_LOSS',
     message: `${what}: ${lowerFirst(failure.reason)}${why}`,
-    outcome: outcomeOf(call),
     retryable: true,
-    path: call.path,
     hint: 'Check that the servers are running and that the endpoints are correct',
     variant: failure.variant,
-    attempts: call.attempts,
     cause,
   });
 }
@@ -202,12 +187,9 @@ export function interruptedError(
   context: Pick<CallContext, 'abortReason'>,
   by: 'aborted' | 'closed',
 ): ZklError {
-  return makeError({
+  return callError(call, {
     code: by === 'aborted' ? 'ABORTED' : 'CLIENT_CLOSED',
     message: by === 'aborted' ? 'The call was aborted' : 'The client was closed',
-    outcome: outcomeOf(call),
-    path: call.path,
-    attempts: call.attempts,
     cause: by === 'aborted' ? context.abortReason : undefined,
   });
 }
@@ -238,13 +220,12 @@ export function deadlineError(
   delayedBy?: string,
 ): ZklError {
   const within = `within ${context.timeoutMs} ms`;
-  const base = { outcome: outcomeOf(call), retryable: true, path: call.path, attempts: call.attempts };
   if (last === undefined) {
     const message =
       call.server === undefined
         ? `The call waited in the client's queue and was not sent ${within}`
         : `Server ${call.server}, which the call is pinned to, was not found ${within}`;
-    return makeError({ ...base, code: 'TIMEOUT', message });
+    return callError(call, { code: 'TIMEOUT', message, retryable: true });
   }
   const { failure, address } = last;
   if (failure.kind === 'refused' && failure.detail !== undefined && failure.detail.code !== '') {
@@ -252,24 +233,15 @@ export function deadlineError(
     const said = failure.message === '' ? code : failure.message;
     // A server's own message includes advice, which the code's generic hint could contradict.
     const advice = failure.message === '' ? hint : undefined;
-    return makeError({
-      ...base,
-      code,
-      message: `Not served ${within}; last error from ${address}: ${said}`,
-      hint: advice,
-    });
+    const message = `Not served ${within}; last error from ${address}: ${said}`;
+    return callError(call, { code, message, retryable: true, hint: advice });
   }
   if (failure.kind === 'lost') {
     return connectionLossError(call, failure, `No server responded ${within}; last tried ${address}`);
   }
   const cause = failure.kind === 'garbled' ? failure.cause : undefined;
-  return makeError({
-    ...base,
-    code: 'TIMEOUT',
-    message: `No response ${within}; last tried ${address}`,
-    hint: delayedBy,
-    cause,
-  });
+  const message = `No response ${within}; last tried ${address}`;
+  return callError(call, { code: 'TIMEOUT', message, retryable: true, hint: delayedBy, cause });
 }
 
 function lowerFirst(text: string): string {
