@@ -53,7 +53,8 @@ export class Operation {
   readonly reject: (error: unknown) => void;
   timeoutMs = 0;
   deadlineAtMs = 0;
-  signal: AbortSignal | undefined;
+  /** Unsubscribes from the call's signal, if it has one. */
+  leaveSignal: (() => void) | undefined;
   observed: ObservedOperation | undefined;
   /** The operation's position among all calls of its pipeline, from 1. */
   position = 0;

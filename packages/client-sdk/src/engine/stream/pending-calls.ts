@@ -22,8 +22,6 @@ export interface PendingCallsEvents {
 export class PendingCalls {
   readonly #events: PendingCallsEvents;
   readonly #deadlines: Deadlines;
-  /** For each operation with a signal, the function that unsubscribes from it. */
-  readonly #leaveSignal = new Map<Operation, () => void>();
   /** The number of pending calls. */
   count = 0;
   /** The number of errors that are waiting for their stack trace. */
@@ -36,13 +34,7 @@ export class PendingCalls {
   }
 
   add(operation: Operation, signal: AbortSignal | undefined): void {
-    if (signal !== undefined) {
-      operation.signal = signal;
-      this.#leaveSignal.set(
-        operation,
-        onAbort(signal, () => this.#events.onAborted(operation, signal)),
-      );
-    }
+    if (signal !== undefined) operation.leaveSignal = onAbort(signal, () => this.#events.onAborted(operation, signal));
     this.#deadlines.add(operation, performance.now());
     this.count += 1;
   }
@@ -106,10 +98,7 @@ export class PendingCalls {
     operation.isCallDone = true;
     operation.observed?.onEnd(operation.attempts, error);
     this.#deadlines.remove(operation);
-    if (operation.signal !== undefined) {
-      this.#leaveSignal.get(operation)?.();
-      this.#leaveSignal.delete(operation);
-    }
+    operation.leaveSignal?.();
     if (operation.body.kind === 'control') return;
     this.count -= 1;
   }
