@@ -3,7 +3,7 @@
  * throws `MalformedReply`, so a broken server cannot hand malformed results to the application.
  */
 
-import type { ChildrenReply, OperationResult, Reply, Stat as WireStat, Zxid } from '@zkl/wire';
+import type { ChildrenQuery, ChildrenReply, OperationResult, Reply, Stat as WireStat, Zxid } from '@zkl/wire';
 import { MalformedReply } from '../cluster/unary-request.ts';
 import type {
   Child,
@@ -121,20 +121,13 @@ export function toQuotaResult(reply: Reply, { serverId, leaderId }: Origin): Quo
   return { quota, count, bytes, zxid: toBigint(zxid), serverId, leaderId };
 }
 
-/** The parts of a request for children that its reply is checked against. */
-export interface PageRequest {
-  /** The path without the chroot. */
-  readonly path: string;
-  readonly startAfter: string;
-  readonly withStat: boolean;
-  readonly withData: boolean;
-}
-
 /**
  * Checks that the names ascend from `startAfter`, or a broken server could keep the client paging
  * forever. Names contain no surrogates, so their UTF-16 order equals their UTF-8 order.
+ *
+ * @param request - Its path is without the chroot.
  */
-export function toChildrenPage(reply: Reply, { serverId, leaderId }: Origin, request: PageRequest): ChildrenPage {
+export function toChildrenPage(reply: Reply, { serverId, leaderId }: Origin, request: ChildrenQuery): ChildrenPage {
   const page: ChildrenReply = expectKind(reply, 'children');
   let last = request.startAfter;
   const children = page.children.map((child) => {
@@ -147,7 +140,7 @@ export function toChildrenPage(reply: Reply, { serverId, leaderId }: Origin, req
   return { children, more: page.more, stat: toStat(page.stat), zxid: toBigint(page.zxid), serverId, leaderId };
 }
 
-function toChild({ name, stat, data }: ChildrenReply['children'][number], request: PageRequest): Child {
+function toChild({ name, stat, data }: ChildrenReply['children'][number], request: ChildrenQuery): Child {
   if (request.withStat && stat === undefined) throw new MalformedReply('The reply has no stat');
   return {
     name,
