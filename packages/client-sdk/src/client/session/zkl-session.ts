@@ -7,7 +7,6 @@
  */
 
 import { SessionService } from '@zkl/protocol/lean';
-import type { SessionId } from '@zkl/wire';
 import { Caller } from '../../engine/caller.ts';
 import type { ClientStreams } from '../../engine/client-streams.ts';
 import type { ClusterAccess } from '../../engine/cluster-access.ts';
@@ -18,7 +17,7 @@ import type { CallOptions } from '../../base/api/call-options.ts';
 import type { HistoryChange } from '../../engine/cluster/cluster-uuids.ts';
 import { requireTimeout } from '../../engine/shared/resolve-options.ts';
 import { keepAliveOf } from '../../engine/stream/connection/keep-alive-request.ts';
-import type { PipelineSession } from '../../engine/stream/pipeline-session.ts';
+import type { PipelineSession, SessionSettings } from '../../engine/stream/pipeline-session.ts';
 import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.ts';
 import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.ts';
 import { DeferredClose } from '../deferred-close.ts';
@@ -48,15 +47,10 @@ const FRESH_SHARE = 0.9;
 const REFRESH_MS = 1_000;
 
 /** The constructor argument of {@link ZklSession}. */
-export interface ZklSessionInit {
-  readonly id: SessionId;
-  readonly secret: Uint8Array;
-  readonly timeoutMs: number;
+export interface ZklSessionInit extends SessionSettings {
   readonly clock: SteadyClock;
   /** When the request that opened the session was sent, on `clock`. */
   readonly sentAtMs: number;
-  readonly endsWithConnection: boolean;
-  readonly reportsWaits?: boolean;
   readonly onEnd: () => void;
 }
 
@@ -228,23 +222,13 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     return this.#feed.state === 'expired' || this.#feed.state === 'closed';
   }
 
-  #pipelineSession({
-    id,
-    secret,
-    timeoutMs,
-    endsWithConnection,
-    reportsWaits = false,
-  }: ZklSessionInit): PipelineSession {
+  #pipelineSession(settings: SessionSettings): PipelineSession {
     return {
-      id,
-      secret,
-      timeoutMs,
-      endsWithConnection,
-      reportsWaits,
+      ...settings,
       nextAttachment: () => {
         this.#attachingSinceMs = this.#clock.nowMs();
         // The server may apply `endsWithConnection` before its welcome message reaches us.
-        if (endsWithConnection) this.#endsWithConnectionMs ||= ENDS_WITH_CONNECTION_MS;
+        if (settings.endsWithConnection) this.#endsWithConnectionMs ||= ENDS_WITH_CONNECTION_MS;
         return (this.#attachment += 1n);
       },
       onAttached: (endsWithConnectionMs) => {

@@ -1,12 +1,16 @@
 import type { SessionId } from '@zkl/wire';
 
-/** The session that a pipeline is attached to. */
-export interface PipelineSession {
+/** What a session is opened with. */
+export interface SessionSettings {
   readonly id: SessionId;
   readonly secret: Uint8Array;
   readonly timeoutMs: number;
   readonly endsWithConnection: boolean;
   readonly reportsWaits?: boolean;
+}
+
+/** The session that a pipeline is attached to. */
+export interface PipelineSession extends SessionSettings {
   /** Returns the number of the next stream that is opened for the session: 1, 2, 3, ... */
   nextAttachment(): bigint;
   /**
