@@ -37,9 +37,10 @@ export class TypedWatch<T> implements AsyncGenerator<TypedEvent<T>, void, undefi
     return next;
   }
 
-  return(): Promise<IteratorReturnResult<void>> {
+  async return(): Promise<IteratorReturnResult<void>> {
     this.#isLeft = true;
-    return this.#leave();
+    await this.#events?.return?.();
+    return { done: true, value: undefined };
   }
 
   async throw(error: unknown): Promise<IteratorReturnResult<void>> {
@@ -77,10 +78,5 @@ export class TypedWatch<T> implements AsyncGenerator<TypedEvent<T>, void, undefi
       }
     }
     return { value: this.#value, zxid };
-  }
-
-  async #leave(): Promise<IteratorReturnResult<void>> {
-    await this.#events?.return?.();
-    return { done: true, value: undefined };
   }
 }
