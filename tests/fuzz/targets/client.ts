@@ -198,7 +198,7 @@ const attached: FuzzTarget = {
   covers: [
     'packages/client-sdk/src/engine/stream/connection/attach-stream.ts',
     'packages/client-sdk/src/client/watch/watch-batches.ts',
-    'packages/client-sdk/src/engine/codec/wire-stat.ts',
+    'packages/client-sdk/src/engine/codec/proto-stat.ts',
   ],
   valid: streamed,
   run: (input) => {

@@ -6,8 +6,7 @@ import type { Caller } from '../../engine/caller.ts';
 import type { Endpoint } from '../../engine/cluster/endpoint.ts';
 import { MalformedReply, requireHeader } from '../../engine/cluster/unary-request.ts';
 import { decodeText, ownBytes } from '../../engine/codec/znode-data.ts';
-import { toStat } from '../../engine/codec/results.ts';
-import { toWireStat } from '../../engine/codec/wire-stat.ts';
+import { fromProtoStat } from '../../engine/codec/proto-stat.ts';
 import { requirePath } from '../../base/options/path.ts';
 import { badArguments, integerOption, zxid } from '../../base/options/validate.ts';
 import { checkCallOptions } from '../../base/options/call-arguments.ts';
@@ -172,7 +171,7 @@ function toVersion({ zxid: at, deleted, stat, data: bytes, caller }: Version): Z
   const data = ownBytes(bytes);
   return {
     zxid: at === 0n ? undefined : at,
-    stat: deleted ? undefined : toStat(toWireStat(stat)),
+    stat: deleted ? undefined : fromProtoStat(stat),
     caller: caller === '' ? undefined : caller,
     data,
     text: () => decodeText(data),

@@ -2,15 +2,13 @@ import {
   ChangeType as ProtoType,
   ResetReason,
   type SnapshotPart,
-  type Stat as ProtoStat,
   type WatchBatch,
   type WatchEvent as ProtoEvent,
 } from '@zkl/protocol/lean';
 import type { ChangeType } from '@zkl/wire';
 import { badArguments } from '../../base/options/validate.ts';
 import { decodeText, ownBytes } from '../../engine/codec/znode-data.ts';
-import { toStat } from '../../engine/codec/results.ts';
-import { toWireStat } from '../../engine/codec/wire-stat.ts';
+import { fromProtoStat } from '../../engine/codec/proto-stat.ts';
 import type { SharedBatch } from '../../engine/stream/watches/shared-batch.ts';
 import type { ChangeEvent, ResetEvent, SnapshotNode, WatchStep } from '../../base/api/watch.ts';
 
@@ -92,7 +90,7 @@ export class WatchBatches {
     const nodes = this.#parts;
     if (nodes === undefined) return undefined;
     for (const { path, stat, data } of part.nodes) {
-      const node = { path: this.#unrooted(path), stat: this.#stat(stat) };
+      const node = { path: this.#unrooted(path), stat: fromProtoStat(stat) };
       nodes.push(withText(this.#carried.data ? { ...node, data: ownBytes(data) } : node));
     }
     if (!part.last) return undefined;
@@ -108,14 +106,10 @@ export class WatchBatches {
       type,
       path: this.#unrooted(event.path),
       zxid,
-      ...(stat && { stat: this.#stat(event.stat) }),
+      ...(stat && { stat: fromProtoStat(event.stat) }),
       ...(data && type !== 'deleted' && { data: ownBytes(event.data) }),
       ...(previousData && type !== 'created' && { previousData: ownBytes(event.previousData) }),
     });
-  }
-
-  #stat(stat: ProtoStat | undefined) {
-    return toStat(toWireStat(stat));
   }
 
   #unrooted(path: string): string {
