@@ -1,4 +1,4 @@
-import type { ByteWriter } from '../encoding/byte-writer.ts';
+import { checkedCount, type ByteWriter } from '../encoding/byte-writer.ts';
 import type { Cursor } from '../encoding/cursor.ts';
 import { HISTORY_ID_BYTES } from '../limits.ts';
 
@@ -84,15 +84,15 @@ const HAS_SESSIONS = 2;
 export function writeRuleCommand(command: RuleCommand, writer: ByteWriter): void {
   switch (command.kind) {
     case 'raiseLevel':
-      writer.varint(checked(command.level));
-      writer.varint(checked(command.limits.valueBytesMax));
-      writer.varint(checked(command.limits.sessionsMax));
+      writer.varint(checkedCount(command.level));
+      writer.varint(checkedCount(command.limits.valueBytesMax));
+      writer.varint(checkedCount(command.limits.sessionsMax));
       return writeHistory(command.history, writer);
     case 'setLimits': {
       const { valueBytesMax, sessionsMax } = command;
       writer.u8((valueBytesMax === undefined ? 0 : HAS_VALUE_BYTES) | (sessionsMax === undefined ? 0 : HAS_SESSIONS));
-      if (valueBytesMax !== undefined) writer.varint(checked(valueBytesMax));
-      if (sessionsMax !== undefined) writer.varint(checked(sessionsMax));
+      if (valueBytesMax !== undefined) writer.varint(checkedCount(valueBytesMax));
+      if (sessionsMax !== undefined) writer.varint(checkedCount(sessionsMax));
       return;
     }
     case 'planLevel':
@@ -100,11 +100,6 @@ export function writeRuleCommand(command: RuleCommand, writer: ByteWriter): void
     case 'nameHistory':
       return writeHistory(command, writer);
   }
-}
-
-function checked(value: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError('expected an integer from 0 to 2^53 - 1');
-  return value;
 }
 
 function checkedPlan(plan: LevelPlan): number {

@@ -1,6 +1,6 @@
 import { writeAcl, writeAuthIds } from '../acl/acl-codec.ts';
 import { isOpenAcl } from '../acl/acl.ts';
-import { ByteWriter } from '../encoding/byte-writer.ts';
+import { ByteWriter, checkedCount } from '../encoding/byte-writer.ts';
 import { COMMAND_KINDS } from './command-kinds.ts';
 import * as k from './command-layout.ts';
 import type {
@@ -15,14 +15,7 @@ import type {
 import { CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES } from '../limits.ts';
 import * as r from './cluster-commands.ts';
 import type { SessionId } from '../stat.ts';
-import {
-  checkedCount,
-  checkedVersion,
-  checkedZxid,
-  writeCompare,
-  writeMode,
-  writeOperation,
-} from './transaction-codec.ts';
+import { checkedVersion, checkedZxid, writeCompare, writeMode, writeOperation } from './transaction-codec.ts';
 
 const SCRATCH_BYTES = 16_384;
 /** What `encodeCommand` writes to before it knows how long the command is. */

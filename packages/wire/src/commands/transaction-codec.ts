@@ -1,4 +1,4 @@
-import type { ByteWriter } from '../encoding/byte-writer.ts';
+import { checkedCount, type ByteWriter } from '../encoding/byte-writer.ts';
 import * as k from './command-layout.ts';
 import {
   CREATE_MODES,
@@ -22,12 +22,6 @@ export function checkedZxid(zxid: Zxid): Zxid {
     throw new RangeError('the epoch and counter of a zxid must be uint32 values');
   }
   return zxid;
-}
-
-/** @throws RangeError when it is no whole number that a varint carries. */
-export function checkedCount(value: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError('expected an integer from 0 to 2^53 - 1');
-  return value;
 }
 
 /** The mode of a create, and its TTL. */

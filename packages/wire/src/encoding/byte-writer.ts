@@ -187,6 +187,12 @@ export class ByteReader {
   }
 }
 
+/** @throws RangeError when it is no whole number that a varint carries. */
+export function checkedCount(value: number): number {
+  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError('expected an integer from 0 to 2^53 - 1');
+  return value;
+}
+
 /** Returns the encoded length of a varint: an integer from 0 to 2^53 - 1, seven bits per byte. */
 function varintLength(value: number): number {
   let length = 1;

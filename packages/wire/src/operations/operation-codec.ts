@@ -1,10 +1,10 @@
-import type { ByteWriter } from '../encoding/byte-writer.ts';
+import { checkedCount, type ByteWriter } from '../encoding/byte-writer.ts';
 import { writeClientCommand, writeCommand, type CommandTags } from '../commands/command-codec.ts';
 import type { ClientCommand, Command } from '../commands/commands.ts';
 import * as o from './operation-layout.ts';
 import type { ChangeType, Query, StreamOperation, WatchOptions, WatchScope } from './operations.ts';
 import { ZXID_ZERO } from '../stat.ts';
-import { checkedCount, checkedZxid } from '../commands/transaction-codec.ts';
+import { checkedZxid } from '../commands/transaction-codec.ts';
 
 /**
  * Appends a write to the operations of a session stream: its length, its class, and its command in
