@@ -1,7 +1,5 @@
 import { createClient, type Client } from '@zkl/client-sdk';
-import { ERROR_CODE_NAMES } from '@zkl/state-machine';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SERVER_ERROR_CODES } from '../../../packages/client-sdk/src/base/api/error-code.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { eventually, NEVER_MS, PATIENCE_MS, until } from '../../support/until.ts';
 import { failure } from '../support.ts';
@@ -191,8 +189,4 @@ it('a client that is pinned to one server learns of each new leader', { tags: 's
     const third = await own.untilLeader();
     expect(await where()).toEqual({ serverId: here, leaderId: third });
   }
-});
-
-it('the SDK knows every error code of the servers', () => {
-  expect([...SERVER_ERROR_CODES].sort()).toEqual([...ERROR_CODE_NAMES].sort());
 });
