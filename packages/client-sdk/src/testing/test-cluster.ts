@@ -120,7 +120,11 @@ export class TestCluster {
 
   static async start(size: number, { http1 = false } = {}): Promise<TestCluster> {
     const cluster = new TestCluster(http1);
-    for (let id = 1; id <= size; id += 1) cluster.servers.push(await TestServer.start(cluster, id));
+    for (let id = 1; id <= size; id += 1) {
+      const server = new TestServer(cluster, id);
+      await server.start();
+      cluster.servers.push(server);
+    }
     return cluster;
   }
 
@@ -189,15 +193,9 @@ export class TestServer {
   /** A test of backups must set this. */
   backups: ServiceImpl<typeof BackupService> | undefined;
 
-  private constructor(cluster: TestCluster, id: number) {
+  constructor(cluster: TestCluster, id: number) {
     this.#cluster = cluster;
     this.id = id;
-  }
-
-  static async start(cluster: TestCluster, id: number): Promise<TestServer> {
-    const server = new TestServer(cluster, id);
-    await server.start();
-    return server;
   }
 
   get address(): string {
@@ -321,14 +319,12 @@ export class TestServer {
     if (operationClass !== CLASS_READ) return ['sync', () => ({ kind: 'done', zxid: cluster.place })];
     const atLeast = toBigint({ epoch: reader.atLeastEpoch, counter: reader.atLeastCounter });
     // The reader goes on before it is done.
-    const own = new OperationReader();
-    own.reset(bytes);
-    while (own.next() && own.bodyStart !== bodyStart);
+    const { query, path, startAfter, pageSize, flags } = reader;
     return [
-      QUERY_NAMES[reader.query] ?? 'unknown',
+      QUERY_NAMES[query] ?? 'unknown',
       () => {
         cluster.reads.push({ linearizable, atLeast });
-        return cluster.tree.answer(own, cluster.place);
+        return cluster.tree.answer({ query, path, startAfter, pageSize, flags }, cluster.place);
       },
     ];
   }

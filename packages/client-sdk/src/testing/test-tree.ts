@@ -72,19 +72,18 @@ export class TestTree {
     }
   }
 
-  /** Answers the read that the reader has come to. */
-  answer(reader: OperationReader, zxid: Zxid): Reply {
-    if (reader.query === QUERY_REGISTER) {
+  /** Answers a read. */
+  answer(read: Pick<OperationReader, 'query' | 'path' | 'startAfter' | 'pageSize' | 'flags'>, zxid: Zxid): Reply {
+    const { query, path, startAfter, pageSize, flags } = read;
+    if (query === QUERY_REGISTER) {
       const { value, version = 0, mzxid = ZXID_ZERO } = this.#register ?? {};
       return { kind: 'register', zxid, value, version, mzxid, guesses: 0, hits: 0 };
     }
-    const { path } = reader;
     const node = this.nodes.get(path);
-    if (reader.query === QUERY_EXISTS) return { kind: 'exists', zxid, stat: node && statOf(node) };
+    if (query === QUERY_EXISTS) return { kind: 'exists', zxid, stat: node && statOf(node) };
     if (node === undefined) return failed('NO_NODE', path, zxid);
-    if (reader.query === QUERY_GET) return { kind: 'node', zxid, data: node.data, stat: statOf(node) };
-    if (reader.query !== QUERY_CHILDREN) throw new Error(`The servers of these tests know no query ${reader.query}`);
-    const { startAfter, pageSize, flags } = reader;
+    if (query === QUERY_GET) return { kind: 'node', zxid, data: node.data, stat: statOf(node) };
+    if (query !== QUERY_CHILDREN) throw new Error(`The servers of these tests know no query ${query}`);
     const prefix = path === '/' ? '/' : `${path}/`;
     const names = [...this.nodes.keys()]
       .filter((each) => each.length > prefix.length && each.startsWith(prefix))
