@@ -11,9 +11,6 @@ const options = [
   { flags: '--no-auto-retry', summary: '' },
   { flags: '--to-file <file-name>', summary: '' },
   { flags: '--if-mzxid <zxid>', summary: '', parse: zxid },
-  { flags: '--label [text]', summary: '' },
-  { flags: '--depth [n]', summary: '', parse: (text: string) => Number(text) },
-  { flags: '--tags <names...>', summary: '' },
 ] as const;
 type Values = OptionValues<typeof options>;
 
@@ -24,9 +21,6 @@ it('derives the name and type of each value from its flags', () => {
     readonly autoRetry?: boolean;
     readonly toFile?: string;
     readonly ifMzxid?: bigint;
-    readonly label?: string | true;
-    readonly depth?: number | true;
-    readonly tags?: string[];
   }>();
 });
 
@@ -40,8 +34,6 @@ it('lets a command read only the options that it declares', () => {
 it.each<[string, Values]>([
   ['-n -R --no-auto-retry', { dryRun: true, R: true, autoRetry: false }],
   ['--to-file a --if-mzxid 0:5', { autoRetry: true, toFile: 'a', ifMzxid: 5n }],
-  ['--label --depth', { autoRetry: true, label: true, depth: true }],
-  ['--label a --depth 2 --tags b c', { autoRetry: true, label: 'a', depth: 2, tags: ['b', 'c'] }],
 ])('the parser agrees with the types on %s', (line, values) => {
   const command = defineCommand({ name: 'try', summary: '', options, run: () => Promise.resolve() });
   const parsed = parseInvocation([command], ['try', ...line.split(' ')], {

@@ -13,18 +13,10 @@ type Name<Flags> = Flags extends `${string}--${infer Long}`
     ? FirstWord<Short>
     : never;
 
-type Argument<Option> = Option extends { parse: (...args: never[]) => infer Parsed }
-  ? Parsed
-  : Option extends { flags: `${string}...${'>' | ']'}` }
-    ? string[]
-    : string;
+type Argument<Option> = Option extends { parse: (...args: never[]) => infer Parsed } ? Parsed : string;
 
-/** A flag whose optional argument is omitted has the value true. */
-type Value<Option> = Option extends { flags: `${string} <${string}` }
-  ? Argument<Option>
-  : Option extends { flags: `${string} [${string}` }
-    ? Argument<Option> | true
-    : boolean;
+/** Optional and variadic arguments, such as `[n]` and `<names...>`, are not supported. */
+type Value<Option> = Option extends { flags: `${string} <${string}` } ? Argument<Option> : boolean;
 
 /**
  * The values of these options. One that was not given is absent, except that a negated flag is then
