@@ -12,12 +12,6 @@ const LEVEL_NEEDED = 5;
 const SHORT_PATH_BYTES_MAX = 4_096;
 const RAISE_LEVEL = 'Raise the feature level: see `level`.';
 
-/** What a command knows about the source of its plan. */
-export interface SourceTraits {
-  /** The source cannot say which znodes are containers or have a TTL, as a directory cannot. */
-  readonly lacksKinds?: boolean;
-}
-
 /**
  * Finds the ways in which the result of a plan would differ from its source. Each is refused before
  * the first write, or named in a note.
@@ -27,7 +21,7 @@ export class PlanCheck {
   canAdvance = true;
   #hasCopiedItems = false;
   readonly #options: TransferOptions;
-  readonly #source: SourceTraits;
+  readonly #lacksKinds: boolean;
   readonly #acls = new Examples();
   readonly #wouldExpire = new Examples();
   readonly #otherKinds = new Examples();
@@ -41,9 +35,9 @@ export class PlanCheck {
   /** The paths beyond ASCII that only one side has, by their composed form. True for the source. */
   readonly #unmatched = new Map<string, boolean>();
 
-  constructor(options: TransferOptions, source: SourceTraits) {
+  constructor(options: TransferOptions, lacksKinds: boolean) {
     this.#options = options;
-    this.#source = source;
+    this.#lacksKinds = lacksKinds;
   }
 
   add({ kind, path, wanted, current, wouldCollide, next = 0, copy, isCopiedItem = false }: Step): void {
@@ -62,7 +56,7 @@ export class PlanCheck {
       if (wanted.data === undefined) return;
       // An equal value counts too: it would expire all the same, after `mv` has deleted its source.
       if (current.ttlMs !== undefined && wanted.ttlMs === undefined) this.#wouldExpire.add(path);
-      else if (!this.#source.lacksKinds && !isSameKind) this.#otherKinds.add(path);
+      else if (!this.#lacksKinds && !isSameKind) this.#otherKinds.add(path);
     } else if (copy === undefined && /[^ -~]/.test(path)) {
       const [composed, isWanted] = [path.normalize(), wanted !== undefined];
       if (this.#unmatched.get(composed) === !isWanted) this.#lookalikes.add(composed);

@@ -6,7 +6,7 @@ import type { JsonObject } from '../output/output.ts';
 import { countOf } from '../output/stat.ts';
 import { forEachItem, parentOf } from './subtree-entry.ts';
 import { isWrite, type Step } from './plan-changes.ts';
-import { PlanCheck, type SourceTraits } from './plan-check.ts';
+import { PlanCheck } from './plan-check.ts';
 import { Examples, printAll, progress, showNotes } from './print-progress.ts';
 import { diffLines, writtenLines } from './show-changes.ts';
 import type { Snapshot } from './read-live-subtree.ts';
@@ -24,12 +24,14 @@ export const RESUME_HINT = 'Run the command again to finish: it skips what is al
 export type Totals = Readonly<Record<Step['kind'], Examples>>;
 
 /** A plan, and how its command wants it to be checked and reported. */
-export interface Job extends SourceTraits {
+export interface Job {
   /** The fields that identify the command in its JSON result. */
   readonly result: JsonObject;
   /** Returns further fields of that result, once the plan has been carried out. */
   readonly details?: () => JsonObject;
   readonly destination: Snapshot;
+  /** The source cannot say which znodes are containers or have a TTL, as a directory cannot. */
+  readonly lacksKinds?: boolean;
   /** The plan refreshes a copy, so the queue items that it creates get a mark. */
   readonly isRefresh?: boolean;
   /** Returns the steps. It is called for each pass: to check, to write and to print. */
@@ -64,7 +66,7 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   const { destination, options } = job;
   const client = await context.connection.client();
   const parents = await missingParents(context, client, destination);
-  const check = new PlanCheck(options, job);
+  const check = new PlanCheck(options, job.lacksKinds === true);
   function* steps(): Generator<Step> {
     let isFirst = true;
     for (const step of job.steps()) {

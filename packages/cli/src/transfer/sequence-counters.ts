@@ -4,6 +4,7 @@
  * entries of a copied queue collide with the old ones, or overtake them.
  */
 
+import type { Stat } from '@zkl/client-sdk';
 import { type Entry, isBelow } from './subtree-entry.ts';
 import type { Step } from './plan-changes.ts';
 
@@ -16,13 +17,7 @@ const GUESSED_SEQUENCE_MAX = 1e9;
 const SUFFIX = /\d{10}$/;
 
 /** The counter of a znode. `cversion` counts creates and deletes, so it follows from the stat. */
-export function sequenceOf({
-  cversion,
-  numChildren,
-}: {
-  readonly cversion: number;
-  readonly numChildren: number;
-}): number {
+export function sequenceOf({ cversion, numChildren }: Pick<Stat, 'cversion' | 'numChildren'>): number {
   return Math.min(SEQUENCE_MAX, Math.ceil(((cversion >>> 0) + numChildren) / 2));
 }
 
