@@ -5,7 +5,7 @@ import { decodeIfText, type InvisibleBytes, invisibleBytesOf } from '../base/dec
 import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './subtree-entry.ts';
 import { invalidInput } from './errors.ts';
 import { ignoredByGit } from './ignored-by-git.ts';
-import { spooled } from './sorted-spool.ts';
+import { sorted } from './sorted-spool.ts';
 
 /** Which files become znodes. */
 export interface FileFilter {
@@ -58,10 +58,8 @@ function isExcluded(path: string, { exclude }: FileFilter): boolean {
 
 /** Reads a directory of files completely. @throws CommandError INVALID_INPUT */
 export function readDirectory(directory: string, options: ReadDirectoryOptions): Promise<Tree> {
-  return spooled<Entry, Entry>(
-    (spool) =>
-      forEachItem(new DirectoryReader(directory, options).entries(), options.signal, (each) => spool.add(each)),
-    (entries) => entries,
+  return sorted<Entry>((spool) =>
+    forEachItem(new DirectoryReader(directory, options).entries(), options.signal, (each) => spool.add(each)),
   );
 }
 

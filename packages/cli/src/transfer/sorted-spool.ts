@@ -157,3 +157,8 @@ export async function spooled<T extends Item, U>(
   }
   return { [Symbol.iterator]: () => view(spool)[Symbol.iterator](), [Symbol.dispose]: () => spool[Symbol.dispose]() };
 }
+
+/** Like {@link spooled}, for items that need no view. */
+export function sorted<T extends Item>(fill: (spool: Spool<T>) => Promise<void>): Promise<Iterable<T> & Disposable> {
+  return spooled<T, T>(fill, (items) => items);
+}

@@ -4,7 +4,7 @@ import type { Entry } from '../transfer/subtree-entry.ts';
 import { refused } from '../transfer/errors.ts';
 import { type GivenMoment, requirePast, toBigint } from '../transfer/point-in-time-options.ts';
 import { readSubtree, Source } from '../transfer/read-source.ts';
-import { spooled } from '../transfer/sorted-spool.ts';
+import { sorted } from '../transfer/sorted-spool.ts';
 import { earlierZxid, partialNote, reaches } from './restore-point.ts';
 import { RecentChanges } from './changes/recent-changes.ts';
 
@@ -27,11 +27,8 @@ export async function readEarlierSource(context: Context, root: string, until: G
   const zxid = earlierZxid(root, recent, until, present.zxid);
   const partial = partialNote(recent.listing, zxid);
   if (partial !== undefined) throw refused('HISTORY_GONE', `the earlier state of ${root} is incomplete`, partial);
-  const tree = await spooled<Entry, Entry>(
-    async (spool) => {
-      for (const entry of recent.rewind(present, zxid)) spool.add(entry);
-    },
-    (entries) => entries,
-  );
+  const tree = await sorted<Entry>(async (spool) => {
+    for (const entry of recent.rewind(present, zxid)) spool.add(entry);
+  });
   return Source.of({ ...tree, root, zxid, notes: [] }, zxid);
 }

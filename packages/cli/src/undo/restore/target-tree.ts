@@ -12,7 +12,7 @@ import {
 import { pairs } from '../../transfer/plan-changes.ts';
 import { findSkippedSequences } from '../../transfer/sequence-counters.ts';
 import type { Snapshot } from '../../transfer/read-live-subtree.ts';
-import { type Spool, spooled } from '../../transfer/sorted-spool.ts';
+import { sorted, type Spool, spooled } from '../../transfer/sorted-spool.ts';
 import {
   type Change,
   type DecisionContext,
@@ -90,13 +90,10 @@ export async function targetOf(
       if (first && (gap || first.type === 'created')) spool.add({ path: toRelative(root, path), data: undefined });
     }
   }, firstOfEachPath);
-  const tree = await spooled<Entry, Entry>(
-    async (spool) => {
-      for (const [before, now] of pairs(earlier, present))
-        builder.add(spool, (before ?? now!).path, before?.data === undefined ? undefined : before, now);
-    },
-    (entries) => entries,
-  );
+  const tree = await sorted<Entry>(async (spool) => {
+    for (const [before, now] of pairs(earlier, present))
+      builder.add(spool, (before ?? now!).path, before?.data === undefined ? undefined : before, now);
+  });
   builder.finish();
   const { remarks, hasZnodes } = builder;
   const notes = [...(gap ? [past.isForeign ? FOREIGN_NOTE : GAP_NOTE] : []), ...remarks.notes()];
