@@ -35,8 +35,7 @@ export async function workWithWatch<T>(context: Context, title: string, work: Wa
   if (shell.jobs.isFull)
     throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs are already running`, 'Stop some of them with `stop`.');
   let [isStanding, failure] = [false, undefined as unknown];
-  let settle!: () => void;
-  const settled = new Promise<void>((resolve) => (settle = resolve));
+  const { promise: settled, resolve: settle } = Promise.withResolvers<void>();
   const onReady = (): void => {
     isStanding = true;
     settle();

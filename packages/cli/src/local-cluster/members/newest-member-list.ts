@@ -4,12 +4,8 @@ import type { ClusterMembers } from '@zkl/client-sdk';
 export function newestList(
   reports: readonly { readonly memberList?: ClusterMembers | undefined }[],
 ): ClusterMembers | undefined {
-  return reports
-    .flatMap(({ memberList }) => memberList ?? [])
-    .reduce<ClusterMembers | undefined>(
-      (newest, list) => (newest === undefined || list.membersZxid > newest.membersZxid ? list : newest),
-      undefined,
-    );
+  const lists = reports.flatMap(({ memberList }) => memberList ?? []);
+  return lists.sort((a, b) => Number(b.membersZxid - a.membersZxid))[0];
 }
 
 /** The newest member list, if the members have ever changed. Until then, all servers vote. */
