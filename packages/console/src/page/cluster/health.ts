@@ -26,25 +26,16 @@ export function summarizeHealth(overview: Overview): Health {
     const details = `${needed}, and server ${overview.serverId} can reach ${reachable}, including itself.`;
     return { tone: 'bad', short: 'no leader', title: 'There is no leader.', details };
   }
-  const idsOf = (test: (state: MemberState) => boolean): number[] =>
-    members.filter((member) => test(memberStateOf(member, leaderId))).map(({ serverId }) => serverId);
-  const serving = idsOf(isServing).length;
+  const idsIn = (...states: readonly MemberState[]): number[] =>
+    members.filter((member) => states.includes(memberStateOf(member, leaderId))).map(({ serverId }) => serverId);
+  const serving = members.filter((member) => isServing(memberStateOf(member, leaderId))).length;
   const isComplete = serving === members.length;
   const tolerated = toleratedFailuresOf(overview);
   const isLimitedByLinks = tolerated < spareVotersOf(overview);
   const details = [
-    sentence(
-      idsOf((state) => state === 'unreachable' || state === 'no response'),
-      'unreachable',
-    ),
-    sentence(
-      idsOf((state) => state === 'syncing' || state === 'looking'),
-      'not synchronized',
-    ),
-    sentence(
-      idsOf((state) => state === 'joining'),
-      'joining',
-    ),
+    sentence(idsIn('unreachable', 'no response'), 'unreachable'),
+    sentence(idsIn('syncing', 'looking'), 'not synchronized'),
+    sentence(idsIn('joining'), 'joining'),
     isLimitedByLinks ? 'Some voters cannot reach each other.' : '',
     tolerated === 0
       ? `If ${votersOf(overview).length === 1 ? 'the leader' : 'one more voter'} fails, all writes ${isLimitedByLinks ? 'may ' : ''}stop.`
