@@ -23,15 +23,8 @@ export function groupSessions(sessions: readonly SessionInfo[]): SessionGroup[] 
       collator.compare(clientLabel(a), clientLabel(b)) ||
       Number(a.sessionId - b.sessionId),
   );
-  const groups = new Map<string, SessionGroup>();
-  for (const session of sorted) {
-    const { client, sessionId } = session;
-    const key = client
-      ? JSON.stringify([client.protocol, client.name, client.caller, client.address])
-      : String(sessionId);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, { key, sessions: [session] });
-    else group.sessions.push(session);
-  }
-  return [...groups.values()];
+  const groups = Map.groupBy(sorted, ({ client, sessionId }) =>
+    client ? JSON.stringify([client.protocol, client.name, client.caller, client.address]) : String(sessionId),
+  );
+  return [...groups].map(([key, [first, ...others]]) => ({ key, sessions: [first!, ...others] }));
 }
