@@ -24,7 +24,8 @@ const KINDS: Readonly<Record<LockMode, readonly [IconNode, string]>> = {
   permit: [Ticket, 'semaphore'],
 };
 
-interface LockItemProps extends LockRow {
+/** What the page passes to every row. */
+interface SharedProps {
   /** The time on the servers' clock. */
   readonly nowMs: number;
   /** Undefined while sessions cannot be ended. */
@@ -73,12 +74,7 @@ function StuckHandover({ locks, nowMs }: { readonly locks: readonly LockInfo[]; 
 }
 
 /** The partitions of a group, as the number that each worker owns. A button lists its `rows`. */
-export function GroupItem({
-  group,
-  rows,
-  partitions,
-  ...shared
-}: GroupRow & Pick<LockItemProps, 'nowMs' | 'onEnd' | 'onCancel'>) {
+export function GroupItem({ group, rows, partitions, ...shared }: GroupRow & SharedProps) {
   const [isOpen, setOpen] = useState(false);
   const workers = workersOf(partitions);
   const stuck = partitions.flatMap(({ lock, problem }) => (problem === 'stuck' ? lock : []));
@@ -118,7 +114,7 @@ export function GroupItem({
   );
 }
 
-export function LockItem({ lock, group, problem, waitsFor, nowMs, onEnd, onCancel }: LockItemProps) {
+export function LockItem({ lock, group, problem, waitsFor, nowMs, onEnd, onCancel }: LockRow & SharedProps) {
   const { path, holders, waiters, holderCount, waiterCount } = lock;
   const [icon, kind] = group === undefined ? kindOf(lock) : [LayoutGrid, 'partition'];
   const waiting = hasWaitingSessions(lock)
@@ -242,12 +238,7 @@ function mayCancel({ path, isElection }: LockInfo, { mode, session, sessionId }:
   return session?.isLease !== true && session?.client?.protocol !== 'zookeeper' && may('write', path);
 }
 
-function Holder({
-  entry,
-  nowMs,
-  onEnd,
-  onCancel,
-}: Pick<LockItemProps, 'nowMs' | 'onEnd' | 'onCancel'> & { readonly entry: LockEntry }) {
+function Holder({ entry, nowMs, onEnd, onCancel }: SharedProps & { readonly entry: LockEntry }) {
   const { session, token, createdAtMs } = entry;
   return (
     <li class="holder">
