@@ -51,13 +51,13 @@ function Moment({ atMs, zxid }: { readonly atMs: number; readonly zxid: bigint }
 
 interface UsageProps {
   readonly name: string;
-  readonly used: number;
-  readonly soft: number | undefined;
-  readonly hard: number | undefined;
+  readonly usage: QuotaResult;
+  readonly measure: 'count' | 'bytes';
   readonly show: (amount: number) => string;
 }
 
-function Usage({ name, used, soft, hard, show }: UsageProps) {
+function Usage({ name, usage, measure, show }: UsageProps) {
+  const [used, soft, hard] = [usage[measure], usage.quota?.[`${measure}Soft`], usage.quota?.[`${measure}Hard`]];
   if (soft === undefined && hard === undefined) return null;
   const tone = used >= (hard ?? Infinity) ? 'bad' : used > (soft ?? Infinity) ? 'warn' : '';
   return (
@@ -99,24 +99,8 @@ export function Facts({ znode: { data, stat }, usage, details }: FactsProps) {
       )}
       {details?.container && <Fact name="Mode">Container</Fact>}
       {ttlMs !== undefined && <Fact name="TTL">{ttlMs < 1_000 ? `${ttlMs} ms` : duration(ttlMs)}</Fact>}
-      {usage?.quota && (
-        <>
-          <Usage
-            name="Znode quota"
-            used={usage.count}
-            soft={usage.quota.countSoft}
-            hard={usage.quota.countHard}
-            show={count}
-          />
-          <Usage
-            name="Data quota"
-            used={usage.bytes}
-            soft={usage.quota.bytesSoft}
-            hard={usage.quota.bytesHard}
-            show={bytes}
-          />
-        </>
-      )}
+      {usage && <Usage name="Znode quota" usage={usage} measure="count" show={count} />}
+      {usage && <Usage name="Data quota" usage={usage} measure="bytes" show={bytes} />}
     </dl>
   );
 }
