@@ -7,7 +7,6 @@ import {
   nameHash,
   readUtf8,
   type Stat,
-  type Zxid,
 } from '@zkl/wire';
 import { assert } from '../assert.ts';
 import { AclTable, type StoredAcl } from './acl-table.ts';
@@ -316,19 +315,8 @@ export class ColumnStore {
   stat(node: number): Stat {
     const row = this.table.rows.chunk(node);
     const at = this.table.rows.at(node);
-    return {
-      czxid: zxidAt(row, at + f.CZXID_EPOCH),
-      mzxid: zxidAt(row, at + f.MZXID_EPOCH),
-      ctimeMs: f.joinWords(row[at + f.CTIME_LOW]!, row[at + f.CTIME_HIGH]!),
-      mtimeMs: f.joinWords(row[at + f.MTIME_LOW]!, row[at + f.MTIME_HIGH]!),
-      version: row[at + f.VERSION]!,
-      cversion: row[at + f.CVERSION]!,
-      aversion: row[at + f.AVERSION]!,
-      ephemeralOwner: row[at + f.EXTRA] === 0 ? ZXID_ZERO : (this.extras.owner(node) ?? ZXID_ZERO),
-      dataLength: Math.max(0, row[at + f.DATA_LENGTH]!),
-      numChildren: row[at + f.CHILD_COUNT]!,
-      pzxid: zxidAt(row, at + f.PZXID_EPOCH),
-    };
+    const owner = row[at + f.EXTRA] === 0 ? ZXID_ZERO : (this.extras.owner(node) ?? ZXID_ZERO);
+    return f.statOfRow(row, at, owner, row[at + f.CHILD_COUNT]!);
   }
 
   /** Writes a znode's stat into `words` from `start`, in the layout of `writeStat`. */
@@ -449,8 +437,4 @@ export class ColumnStore {
   #hashOf(parent: number, hash: number): number {
     return finish(hash ^ Math.imul(parent + 1, 0x9e3779b1));
   }
-}
-
-function zxidAt(row: Int32Array, at: number): Zxid {
-  return { epoch: row[at]! >>> 0, counter: row[at + 1]! >>> 0 };
 }

@@ -1,3 +1,5 @@
+import type { Stat, Zxid } from '@zkl/wire';
+
 /**
  * The int32 fields of a znode's row (see `Rows`). A zxid or a timestamp takes two fields. Links are
  * plain slots: slot 0 is the root, which is never a child, so 0 means none.
@@ -89,4 +91,25 @@ export function lowWord(value: number): number {
 
 export function highWord(value: number): number {
   return (value / TWO_TO_32) | 0;
+}
+
+/** Builds a stat from the fields of a row from BIRTH on. The row starts at `row[at]`. */
+export function statOfRow(row: Int32Array, at: number, ephemeralOwner: Zxid, numChildren: number): Stat {
+  return {
+    czxid: zxidAt(row, at + CZXID_EPOCH),
+    mzxid: zxidAt(row, at + MZXID_EPOCH),
+    ctimeMs: joinWords(row[at + CTIME_LOW]!, row[at + CTIME_HIGH]!),
+    mtimeMs: joinWords(row[at + MTIME_LOW]!, row[at + MTIME_HIGH]!),
+    version: row[at + VERSION]!,
+    cversion: row[at + CVERSION]!,
+    aversion: row[at + AVERSION]!,
+    ephemeralOwner,
+    dataLength: Math.max(0, row[at + DATA_LENGTH]!),
+    numChildren,
+    pzxid: zxidAt(row, at + PZXID_EPOCH),
+  };
+}
+
+export function zxidAt(row: Int32Array, at: number): Zxid {
+  return { epoch: row[at]! >>> 0, counter: row[at + 1]! >>> 0 };
 }
