@@ -139,7 +139,6 @@ export class TreeBuilder {
     const parent = this.parent(node);
     this.#lastFound = FOUND_ROOT;
     this.#store.take(node, parent);
-    this.#store.table.rows.set(parent, f.CHILD_COUNT, this.childCount(parent) - 1);
   }
 
   setData(node: number, data: Uint8Array | null): void {

@@ -200,18 +200,15 @@ export class ColumnStore {
 
   /** Removes a znode, and updates its parent's cversion and pzxid. */
   remove(node: number, moment: Moment): void {
-    const { table } = this;
-    const { rows } = table;
-    const parent = rows.get(node, f.PARENT);
+    const parent = this.parentOf(node);
     this.#beforeChange?.(node);
     this.#beforeChange?.(parent, true);
     this.#undo?.onRemove(node, parent);
     this.take(node, parent);
-    rows.set(parent, f.CHILD_COUNT, rows.get(parent, f.CHILD_COUNT) - 1);
     this.#updateParent(parent, -1, moment);
   }
 
-  /** Unlinks and frees a znode. The caller must update its parent's row in the znode table. */
+  /** Unlinks and frees a znode. Of its parent's stat, only the child count changes. */
   take(node: number, parent: number): void {
     const { table } = this;
     const { rows } = table;
@@ -227,6 +224,7 @@ export class ColumnStore {
     rows.set(node, f.NAME_MARK, 0);
     table.arena.free(rows.get(node, f.REF));
     rows.free(node);
+    rows.set(parent, f.CHILD_COUNT, rows.get(parent, f.CHILD_COUNT) - 1);
   }
 
   /** Adds a named znode to the index and to the sorted children of its parent. */
@@ -243,7 +241,6 @@ export class ColumnStore {
   /** Undoes an insert. `family` holds the parent's earlier pzxid, cversion and create counter. */
   undoInsert(slot: number, parent: number, family: readonly number[]): void {
     this.take(slot, parent);
-    this.table.rows.set(parent, f.CHILD_COUNT, this.childCount(parent) - 1);
     this.setFamily(parent, family);
   }
 
