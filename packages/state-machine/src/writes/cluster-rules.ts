@@ -46,25 +46,20 @@ export interface ClusterRules {
 export type RecalledRules = Partial<Omit<ClusterRules, 'level'>>;
 
 /**
- * A mutable view of the limits. `Rules` updates the object in place, so all its holders see
- * changes.
- */
-type ChangingLimits = { -readonly [K in keyof StateLimits]: StateLimits[K] };
-
-/**
  * Holds the cluster's rules as part of the state. The digests and snapshots of level 0 have no
  * place for them, so at that level each server derives them from its log and its options.
  */
 export class Rules {
-  /** The current limits. Do not cache the values, because a write may change them. */
+  /**
+   * The current limits. The object is updated in place, so all its holders see changes. Do not
+   * cache the values, because a write may change them.
+   */
   readonly limits: StateLimits;
-  readonly #limits: ChangingLimits;
   #current: ClusterRules;
   #digest = NO_DIGEST;
 
   constructor(limits: StateLimits) {
-    this.#limits = { ...limits };
-    this.limits = this.#limits;
+    this.limits = { ...limits };
     this.#current = {
       level: 0,
       limits: pick(limits),
@@ -80,7 +75,7 @@ export class Rules {
 
   /** The maximum length of the path of a write, which depends on the feature level. */
   get pathBytesMax(): number {
-    return this.#current.level >= LEVEL_OF_LONG_PATHS ? PATH_BYTES_MAX : this.#limits.pathBytesMax;
+    return this.#current.level >= LEVEL_OF_LONG_PATHS ? PATH_BYTES_MAX : this.limits.pathBytesMax;
   }
 
   /** The hash of the cluster-wide settings, for the state digest. Zero at feature level 0. */
@@ -91,7 +86,7 @@ export class Rules {
   /** Updates the cluster-wide settings without validating them. */
   set(changed: Partial<ClusterRules>): void {
     const rules = { ...this.#current, ...changed };
-    Object.assign(this.#limits, pick(rules.limits));
+    Object.assign(this.limits, pick(rules.limits));
     this.#current = rules;
     this.#digest = rules.level === 0 ? NO_DIGEST : digestOf(rules);
   }
