@@ -113,8 +113,7 @@ export class StateReader {
     const { store } = this.#state;
     const slot = store.extras.sessions.find(id.epoch, id.counter);
     if (slot === NO_SLOT) return;
-    const newest = new NewestEphemerals(store, slot);
-    for (let node = newest.next(); node !== undefined; node = newest.next()) yield* this.#refs([node]);
+    for (const node of newestEphemerals(store, slot)) yield* this.#refs([node]);
   }
 
   emptyContainers(limit: number, isDue: (pzxid: Zxid) => boolean): NodeRef[] {
@@ -223,49 +222,29 @@ const NODES_MAX = 1 << 21;
  * Iterates over the ephemeral znodes that a session owned at one moment, newest first, and skips
  * those deleted since. They are sorted once, in typed arrays, which takes about 50 ms for 500,000.
  */
-class NewestEphemerals {
-  readonly #store: ColumnStore;
-  readonly #nodes: Int32Array;
-  /**
-   * The sorted keys of each epoch, newest epoch last. A key is counter * NODES_MAX + index in
-   * `#nodes`.
-   */
-  readonly #keys: { readonly epoch: number; readonly keys: Float64Array }[];
-  #left: number;
-
-  constructor(store: ColumnStore, session: number) {
-    this.#store = store;
-    const { rows } = store.table;
-    this.#nodes = Int32Array.from(store.extras.ephemerals(session).slice(0, NODES_MAX));
-    const counts = new Map<number, number>();
-    for (const node of this.#nodes) {
-      const epoch = rows.get(node, f.CZXID_EPOCH) >>> 0;
-      counts.set(epoch, (counts.get(epoch) ?? 0) + 1);
-    }
-    const epochs = [...counts.keys()].sort((a, b) => a - b);
-    const keysOf = new Map(epochs.map((epoch) => [epoch, new Float64Array(counts.get(epoch)!)]));
-    this.#nodes.forEach((node, i) => {
-      const epoch = rows.get(node, f.CZXID_EPOCH) >>> 0;
-      const at = counts.get(epoch)! - 1;
-      counts.set(epoch, at);
-      keysOf.get(epoch)![at] = (rows.get(node, f.CZXID_COUNTER) >>> 0) * NODES_MAX + i;
-    });
-    this.#keys = [...keysOf].map(([epoch, keys]) => ({ epoch, keys: keys.sort() }));
-    this.#left = this.#keys.at(-1)?.keys.length ?? 0;
+function* newestEphemerals(store: ColumnStore, session: number): Generator<number> {
+  const { rows } = store.table;
+  const nodes = Int32Array.from(store.extras.ephemerals(session).slice(0, NODES_MAX));
+  const counts = new Map<number, number>();
+  for (const node of nodes) {
+    const epoch = rows.get(node, f.CZXID_EPOCH) >>> 0;
+    counts.set(epoch, (counts.get(epoch) ?? 0) + 1);
   }
-
-  /** Returns the slot of the next znode, or undefined at the end. */
-  next(): number | undefined {
-    for (let last = this.#keys.at(-1); last !== undefined; last = this.#keys.at(-1)) {
-      while (this.#left > 0) {
-        const key = last.keys[--this.#left]!;
-        const node = this.#nodes[key % NODES_MAX]!;
-        const isSame = this.#store.wasCreatedBy(node, last.epoch, Math.floor(key / NODES_MAX));
-        if (isSame && this.#store.isEphemeral(node)) return node;
-      }
-      this.#keys.pop();
-      this.#left = this.#keys.at(-1)?.keys.length ?? 0;
+  const epochs = [...counts.keys()].sort((a, b) => b - a);
+  // The keys of each epoch, newest epoch first. A key is counter * NODES_MAX + index in `nodes`.
+  const keysOf = new Map(epochs.map((epoch) => [epoch, new Float64Array(counts.get(epoch)!)]));
+  nodes.forEach((node, i) => {
+    const epoch = rows.get(node, f.CZXID_EPOCH) >>> 0;
+    const at = counts.get(epoch)! - 1;
+    counts.set(epoch, at);
+    keysOf.get(epoch)![at] = (rows.get(node, f.CZXID_COUNTER) >>> 0) * NODES_MAX + i;
+  });
+  for (const keys of keysOf.values()) keys.sort();
+  for (const [epoch, keys] of keysOf) {
+    for (let at = keys.length - 1; at >= 0; at--) {
+      const key = keys[at]!;
+      const node = nodes[key % NODES_MAX]!;
+      if (store.wasCreatedBy(node, epoch, Math.floor(key / NODES_MAX)) && store.isEphemeral(node)) yield node;
     }
-    return undefined;
   }
 }
