@@ -1,4 +1,4 @@
-import { MODE_CONTAINER, OPEN_ACL, readUtf8, type Acl, type SessionId, type Zxid, type NodeRef } from '@zkl/wire';
+import { readUtf8, type SessionId, type Zxid, type NodeRef } from '@zkl/wire';
 import { PathBuilder } from '../history/change-recorder.ts';
 import { COUNT_NODES_MAX } from '../limits.ts';
 import { isJobQueue, JOB_QUEUE, SCHEDULE_MARK } from '../locks/lock-names.ts';
@@ -7,7 +7,6 @@ import type {
   EphemeralScan,
   ExpiredNodeAnswer,
   JobScan,
-  NamedReap,
   QuotaAnswer,
   ReadError,
   SessionAnswer,
@@ -17,7 +16,6 @@ import type {
 } from '../read-result-types.ts';
 import type { Rows } from '../store/rows.ts';
 import { NO_SLOT } from '../store/slot-hash-index.ts';
-import { type AttributeScan, scanAttributes } from './scan-znode-attributes.ts';
 import type { State } from '../state.ts';
 import { notFound, type TreeReader } from './tree-reader.ts';
 import { measureSubtree } from '../writes/measure-subtree.ts';
@@ -45,12 +43,6 @@ export class StateReader {
     const { sessions } = this.#state.store.extras;
     const slot = sessions.find(id.epoch, id.counter);
     return slot === NO_SLOT ? undefined : this.#sessionAt(slot);
-  }
-
-  sessionIdleMs(id: SessionId): number | undefined {
-    const { sessions } = this.#state.store.extras;
-    const slot = sessions.find(id.epoch, id.counter);
-    return slot === NO_SLOT ? undefined : sessions.idleMs(slot);
   }
 
   *sessions(): IterableIterator<SessionAnswer> {
@@ -127,12 +119,6 @@ export class StateReader {
     });
   }
 
-  namedReaps(clientId: string): NamedReap[] {
-    return this.#state.exactlyOnce
-      .repliesOf(clientId)
-      .flatMap(({ requestId, result }) => (result.kind === 'reaped' ? [{ requestId, zxid: result.zxid }] : []));
-  }
-
   #refs(nodes: readonly number[]): NodeRef[] {
     return nodes.map((node) => ({ path: this.#pathOf(node), czxid: this.#state.store.stat(node).czxid }));
   }
@@ -140,27 +126,6 @@ export class StateReader {
   #pathOf(node: number): string {
     const { bytes, start, end } = this.#pathBuilder.build(node);
     return readUtf8(bytes, start, end);
-  }
-
-  isImplicitContainer(path: string): boolean {
-    const node = this.#tree.find(path);
-    return node >= 0 && this.#state.store.extras.isImplicit(node);
-  }
-
-  expiryOf(path: string): { container: boolean; ttlMs: number } {
-    const { extras } = this.#state.store;
-    const node = this.#tree.find(path);
-    if (node < 0) return { container: false, ttlMs: 0 };
-    return { container: extras.mode(node) === MODE_CONTAINER, ttlMs: extras.ttlMsOf(node) };
-  }
-
-  scanAttributes(root: string, after: string | undefined): AttributeScan {
-    return scanAttributes(this.#state.store, this.#tree, root, after);
-  }
-
-  aclOf(path: string): Acl | undefined {
-    const node = this.#tree.find(path);
-    return node < 0 ? undefined : (this.#state.store.acls.get(node)?.entries ?? OPEN_ACL);
   }
 
   *pathsWithAcl(): IterableIterator<string> {
