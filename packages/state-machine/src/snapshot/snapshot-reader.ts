@@ -254,24 +254,7 @@ export class SnapshotReader {
       reader.skip(reader.u32());
     }
     if (reader.failed) return NO_SLOT;
-    return this.#addClient(
-      reader,
-      idStart,
-      idLength,
-      words,
-      new ByteReader(reader.bytes, repliesStart, reader.at),
-      kept,
-    );
-  }
-
-  #addClient(
-    reader: ByteReader,
-    idStart: number,
-    idLength: number,
-    words: readonly number[],
-    replies: ByteReader,
-    kept: number,
-  ): number {
+    const replies = new ByteReader(reader.bytes, repliesStart, reader.at);
     const { exactlyOnce } = this.#state;
     const { clients } = exactlyOnce;
     const isId = countCodePoints(reader.bytes, idStart, idStart + idLength) > 0;
