@@ -70,8 +70,6 @@ export interface ModelChange {
   readonly parentAcl: Acl;
 }
 
-type Refusal = { readonly code: ErrorCode; readonly path?: string | undefined };
-
 /**
  * A simple reference implementation of the state machine, with maps of objects and string paths. It
  * shares no logic with the real one, against which it is compared.
@@ -161,12 +159,10 @@ export class Model {
   #execute(command: Command, now: Now): Result {
     const { zxid } = now;
     const path = 'path' in command ? command.path : undefined;
-    if (now.session !== undefined && !this.sessions.has(keyOf(now.session))) {
-      return { kind: 'error', zxid, code: 'SESSION_EXPIRED', path };
-    }
-    const refuse = ({ code, path: other = path }: Refusal): Result => ({ kind: 'error', zxid, code, path: other });
+    const refuse = (code: ErrorCode): Result => ({ kind: 'error', zxid, code, path });
     const own = now.session && this.sessions.get(keyOf(now.session));
-    if (now.guard !== undefined && now.guard.attachment !== own?.attachment) return refuse({ code: 'SESSION_MOVED' });
+    if (now.session !== undefined && own === undefined) return refuse('SESSION_EXPIRED');
+    if (now.guard !== undefined && now.guard.attachment !== own?.attachment) return refuse('SESSION_MOVED');
     switch (command.kind) {
       case 'sessionAttach':
         return { kind: 'sessionAttached', zxid, attachment: ++own!.attachment };
@@ -199,8 +195,8 @@ export class Model {
       }
       case 'sessionOpen': {
         const { timeoutMs, secretHash } = command;
-        if (timeoutMs < 1 || timeoutMs > 86_400_000) return refuse({ code: 'BAD_ARGUMENTS' });
-        if (this.sessions.size >= this.#limits.sessionsMax) return refuse({ code: 'TOO_MANY_SESSIONS' });
+        if (timeoutMs < 1 || timeoutMs > 86_400_000) return refuse('BAD_ARGUMENTS');
+        if (this.sessions.size >= this.#limits.sessionsMax) return refuse('TOO_MANY_SESSIONS');
         this.sessions.set(keyOf(zxid), { timeoutMs, secretHash, attachment: 0 });
         return { kind: 'sessionOpened', zxid, session: zxid, timeoutMs };
       }
