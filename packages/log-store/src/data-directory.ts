@@ -1,7 +1,7 @@
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { FileLogStore } from './file-log-store.ts';
-import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from './base/errors.ts';
+import { LogStoreError, DISK_FULL_CODES, systemCodeOf, unlessMissing } from './base/errors.ts';
 import { checkFiles, checkDirectory, explainDenial } from './directory/permissions.ts';
 import { lockFolder } from './directory/directory-lock.ts';
 import {
@@ -142,13 +142,7 @@ async function makeDirectories(directory: string, mode?: number): Promise<boolea
 }
 
 async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return false;
-    throw error;
-  }
+  return (await unlessMissing<object | undefined>(stat(path), undefined)) !== undefined;
 }
 
 function notADirectory(directory: string): LogStoreError {

@@ -1,6 +1,6 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { LogStoreError, systemCodeOf } from './base/errors.ts';
+import { LogStoreError, unlessMissing } from './base/errors.ts';
 import { LOCK_FILE, LOCK_SOCKET_NAME } from './base/format.ts';
 import { lockFolder } from './directory/directory-lock.ts';
 import { nodeDisk } from './disk/node-disk.ts';
@@ -54,10 +54,5 @@ export async function movedCopiesOf(directory: string): Promise<string[]> {
 }
 
 async function hasContents(directory: string): Promise<boolean> {
-  try {
-    return !(await readdir(directory)).every(isLock);
-  } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return false;
-    throw error;
-  }
+  return !(await unlessMissing<string[]>(readdir(directory), [])).every(isLock);
 }

@@ -85,6 +85,16 @@ export function systemCodeOf(error: unknown): string | undefined {
   return typeof error.code === 'string' ? error.code : undefined;
 }
 
+/** Settles like `work`, but resolves with `fallback` if its file or directory does not exist. */
+export async function unlessMissing<T>(work: Promise<T>, fallback: T): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    if (systemCodeOf(error) === 'ENOENT') return fallback;
+    throw error;
+  }
+}
+
 /** The system error codes for a full disk and for an exhausted disk quota. */
 export const DISK_FULL_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 

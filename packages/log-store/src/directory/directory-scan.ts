@@ -11,7 +11,7 @@ import {
 } from '@zkl/consensus';
 import { readDamage } from './damage-file.ts';
 import type { Disk } from '../disk/disk.ts';
-import { LogStoreError, systemCodeOf } from '../base/errors.ts';
+import { LogStoreError, unlessMissing } from '../base/errors.ts';
 import { META_FILE, sequenceOf, snapshotZxidOf, TEMPORARY_SUFFIX } from '../base/format.ts';
 import { type HardStateSlots, readHardState } from './hard-state-file.ts';
 import type { LogIndex } from '../log/log-index.ts';
@@ -62,7 +62,7 @@ export async function scanDirectory(
   const names = await disk.list(directory);
   const numbered = numberedSegments(names);
   const notedDamage = await readDamage(disk, directory);
-  const hardState = await hardStateOf(disk, directory);
+  const hardState = await unlessMissing<HardStateSlots | undefined>(readHardState(disk, directory), undefined);
   const holdsSomething =
     numbered.length > 0 || names.some((name) => name === META_FILE || snapshotZxidOf(name) !== undefined);
   const isNew = notedDamage === undefined && hardState === undefined && !holdsSomething;
@@ -137,15 +137,6 @@ function numberedSegments(names: readonly string[]): { name: string; sequence: n
     .map((name) => ({ name, sequence: sequenceOf(name) }))
     .filter((entry): entry is { name: string; sequence: number } => entry.sequence !== undefined)
     .sort((a, b) => a.sequence - b.sequence);
-}
-
-async function hardStateOf(disk: Disk, directory: string): Promise<HardStateSlots | undefined> {
-  try {
-    return await readHardState(disk, directory);
-  } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return undefined;
-    throw error;
-  }
 }
 
 async function readSnapshots(

@@ -1,6 +1,6 @@
 import { clearDamage, readDamage, writeDamage } from './damage-file.ts';
 import type { Disk } from '../disk/disk.ts';
-import { systemCodeOf } from '../base/errors.ts';
+import { unlessMissing } from '../base/errors.ts';
 import { HARD_STATE_FILE, NOTES_FILE, sequenceOf, snapshotZxidOf } from '../base/format.ts';
 import { createHardState, HARD_STATE_ZERO, readHardState } from './hard-state-file.ts';
 
@@ -85,11 +85,6 @@ async function chooseAsideDirectory(disk: Disk, directory: string): Promise<stri
 }
 
 /** Lists a directory, or returns an empty list if it does not exist. */
-export async function namesIn(disk: Disk, path: string): Promise<readonly string[]> {
-  try {
-    return await disk.list(path);
-  } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return [];
-    throw error;
-  }
+export function namesIn(disk: Disk, path: string): Promise<readonly string[]> {
+  return unlessMissing(disk.list(path), []);
 }
