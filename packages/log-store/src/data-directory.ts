@@ -11,8 +11,7 @@ import {
   META_FILE,
   RESTORE_FILE,
   RESTORE_DIRECTORY,
-  sequenceOf,
-  snapshotZxidOf,
+  isSegmentOrSnapshot,
   TEMPORARY_SUFFIX,
 } from './base/format.ts';
 import { GIT_IGNORE_FILE, writeGitIgnore } from './directory/git-ignore.ts';
@@ -198,7 +197,7 @@ export function checkIdentity(directory: string, found: FolderIdentity, { cluste
  * initialization or `rm -rf DIR/*` may have left.
  */
 export function refuseForeign(directory: string, names: readonly string[]): void {
-  if (names.some((name) => sequenceOf(name) !== undefined || snapshotZxidOf(name) !== undefined)) {
+  if (names.some(isSegmentOrSnapshot)) {
     throw new LogStoreError(
       'FOLDER_DAMAGED',
       `${directory} holds a zkl server's data, but its file ${META_FILE} is missing. ${LOST_DIRECTORY_ADVICE}`,

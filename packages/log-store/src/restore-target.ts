@@ -5,14 +5,7 @@ import { checkIdentity, prepareDirectory, refuseForeign } from './data-directory
 import { LogStoreError } from './base/errors.ts';
 import { FileLogStore } from './file-log-store.ts';
 import { type FolderLock, lockFolder } from './directory/directory-lock.ts';
-import {
-  HARD_STATE_FILE,
-  META_FILE,
-  RESTORE_FILE,
-  RESTORE_DIRECTORY,
-  sequenceOf,
-  snapshotZxidOf,
-} from './base/format.ts';
+import { HARD_STATE_FILE, isSegmentOrSnapshot, META_FILE, RESTORE_FILE, RESTORE_DIRECTORY } from './base/format.ts';
 import { readHardState } from './directory/hard-state-file.ts';
 import { type FolderIdentity, refuseInvalidIdentity, writeIdentity } from './directory/identity.ts';
 import { nodeDisk } from './disk/node-disk.ts';
@@ -145,12 +138,7 @@ export class RestoreTarget {
 
 /** Whether these file names belong to a data directory, even a damaged or partly restored one. */
 export function isDataFolder(names: readonly string[]): boolean {
-  return names.some(
-    (name) =>
-      [HARD_STATE_FILE, RESTORE_FILE].includes(name) ||
-      sequenceOf(name) !== undefined ||
-      snapshotZxidOf(name) !== undefined,
-  );
+  return names.some((name) => [HARD_STATE_FILE, RESTORE_FILE].includes(name) || isSegmentOrSnapshot(name));
 }
 
 async function checkOwner(directory: string, identity: FolderIdentity): Promise<void> {

@@ -112,3 +112,7 @@ export function snapshotZxidOf(name: string): { epoch: number; counter: number }
   if (match === null) return undefined;
   return { epoch: Number.parseInt(match[1] ?? '', 16), counter: Number.parseInt(match[2] ?? '', 16) };
 }
+
+export function isSegmentOrSnapshot(name: string): boolean {
+  return SEGMENT_NAME.test(name) || SNAPSHOT_NAME.test(name);
+}

@@ -12,7 +12,7 @@ import {
 import { readDamage } from './damage-file.ts';
 import type { Disk } from '../disk/disk.ts';
 import { LogStoreError, unlessMissing } from '../base/errors.ts';
-import { META_FILE, sequenceOf, snapshotZxidOf, TEMPORARY_SUFFIX } from '../base/format.ts';
+import { isSegmentOrSnapshot, META_FILE, sequenceOf, snapshotZxidOf, TEMPORARY_SUFFIX } from '../base/format.ts';
 import { type HardStateSlots, readHardState } from './hard-state-file.ts';
 import type { LogIndex } from '../log/log-index.ts';
 import { endsBefore, type LogScan, type ScanListener, scanLog } from '../log/log-scan.ts';
@@ -63,8 +63,7 @@ export async function scanDirectory(
   const numbered = numberedSegments(names);
   const notedDamage = await readDamage(disk, directory);
   const hardState = await unlessMissing<HardStateSlots | undefined>(readHardState(disk, directory), undefined);
-  const holdsSomething =
-    numbered.length > 0 || names.some((name) => name === META_FILE || snapshotZxidOf(name) !== undefined);
+  const holdsSomething = names.some((name) => name === META_FILE || isSegmentOrSnapshot(name));
   const isNew = notedDamage === undefined && hardState === undefined && !holdsSomething;
   const found = await readSnapshots(disk, directory, names);
   const cut = Math.max(

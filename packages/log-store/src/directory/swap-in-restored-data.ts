@@ -7,8 +7,7 @@ import {
   NOTES_FILE,
   RESTORE_FILE,
   RESTORE_DIRECTORY,
-  sequenceOf,
-  snapshotZxidOf,
+  isSegmentOrSnapshot,
 } from '../base/format.ts';
 import { namesIn } from './set-aside.ts';
 
@@ -64,8 +63,7 @@ export async function rollBackInterruptedSwap(disk: Disk, directory: string): Pr
 
 /** Whether a file of this name is part of a server's data. */
 export function isDataFile(name: string): boolean {
-  const isNumbered = sequenceOf(name) !== undefined || snapshotZxidOf(name) !== undefined;
-  return isNumbered || [META_FILE, HARD_STATE_FILE, NOTES_FILE, DAMAGE_FILE].includes(name);
+  return isSegmentOrSnapshot(name) || [META_FILE, HARD_STATE_FILE, NOTES_FILE, DAMAGE_FILE].includes(name);
 }
 
 /** Lists the data files in a directory, with `meta` last. */
