@@ -57,7 +57,7 @@ export async function lockFolder(directory: string, onRemote: OnRemoteHolder = '
     const found = await readLockFile(directory);
     if (found !== undefined && text?.startsWith(found)) await rm(`${directory}/${LOCK_FILE}`, { force: true });
     await socket?.release();
-    await closed(name);
+    await name?.[Symbol.asyncDispose]();
   };
   try {
     socket = process.platform === 'win32' ? undefined : await acquireLockSocket(directory);
@@ -138,13 +138,6 @@ async function bindSystemName(directory: string): Promise<Server | undefined> {
   });
   server.unref();
   return server;
-}
-
-function closed(server: Server | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    if (server === undefined) resolve();
-    else server.close(() => resolve());
-  });
 }
 
 /**
