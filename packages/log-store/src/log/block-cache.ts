@@ -1,6 +1,7 @@
 import { endOf, endsAfter, follows, prevOf, sameZxid, type Block, type LogRead, type Zxid } from '@zkl/consensus';
 import { invariant } from '../base/errors.ts';
 import { RECORD_HEADER_BYTES } from '../base/format.ts';
+import { firstIndex } from './log-index.ts';
 
 /** The estimated memory that a cached block takes in addition to its payload. */
 const BLOCK_OVERHEAD_BYTES = 256;
@@ -59,13 +60,7 @@ export class BlockCache {
    * at which the log diverges from it. Returns undefined if the cache cannot answer.
    */
   read(after: Zxid, maxBytes: number): CacheRead | undefined {
-    let low = this.#head;
-    let high = this.#blocks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (endsAfter(this.#blocks[middle] as Block, after)) high = middle;
-      else low = middle + 1;
-    }
+    const low = firstIndex(this.#blocks, (block) => block !== undefined && endsAfter(block, after));
     const first = this.#blocks[low];
     if (first === undefined) return undefined;
     if (!sameZxid(prevOf(first), after)) return low > this.#head ? { kind: 'diverged', at: prevOf(first) } : undefined;
