@@ -76,11 +76,10 @@ export function scanSegment(
   let offset = SEGMENT_HEADER_BYTES;
   let lastFrameAt: number | undefined;
   let frames = 0;
+  const endWith = (tail: SegmentTail): SegmentScan => ({ end: offset, lastFrameAt, frames, tail });
   for (;;) {
     const header = readFrameHeader(bytes, offset, id, offset);
-    if (header === undefined || header === 'elsewhere') {
-      return { end: offset, lastFrameAt, frames, tail: tailWithoutHeader(bytes, id, offset, header) };
-    }
+    if (header === undefined || header === 'elsewhere') return endWith(tailWithoutHeader(bytes, id, offset, header));
     const next = nextFrameAt(offset, header.bodyBytes);
     const body = readFrameBody(bytes, offset, header);
     if (body.fault !== undefined) {
@@ -88,32 +87,17 @@ export function scanSegment(
       // Salvage no blocks from a broken frame that truncates, because they depend on its
       // truncation.
       const blocks = header.truncateTo === undefined ? body.blocks : [];
-      return {
-        end: offset,
-        lastFrameAt,
-        frames,
-        tail: { ...verdict, reason: `${verdict.reason} (${body.fault})`, blocks },
-      };
+      return endWith({ ...verdict, reason: `${verdict.reason} (${body.fault})`, blocks });
     }
     const fault = visit({ offset, next, truncateTo: header.truncateTo, blocks: body.blocks });
-    if (fault !== undefined) {
-      return {
-        end: offset,
-        lastFrameAt,
-        frames,
-        tail: { ...damaged(`the frame at offset ${offset} does not belong there: ${fault}`), blocks: [] },
-      };
-    }
+    if (fault !== undefined) return endWith(damaged(`the frame at offset ${offset} does not belong there: ${fault}`));
     lastFrameAt = offset;
     offset = next;
     frames += 1;
   }
 }
 
-interface Verdict {
-  readonly kind: 'torn' | 'damaged';
-  readonly reason: string;
-}
+type Verdict = Exclude<SegmentTail, { readonly kind: 'clean' }>;
 
 /** Classifies an unreadable frame with a valid header as torn or damaged (rules 1 and 2 above). */
 function tailAfterHeader(bytes: Uint8Array, id: SegmentId, offset: number, header: FrameHeader): Verdict {
@@ -143,24 +127,21 @@ function tailWithoutHeader(
   header: 'elsewhere' | undefined,
 ): SegmentTail {
   if (isBlank(bytes, Math.min(offset, bytes.byteLength), bytes.byteLength)) return { kind: 'clean' };
-  if (header === 'elsewhere') return { ...damaged(`a write of another place stands at offset ${offset}`), blocks: [] };
+  if (header === 'elsewhere') return damaged(`a write of another place stands at offset ${offset}`);
   const later = laterFrame(bytes, id, offset);
-  if (later !== undefined)
-    return { ...damaged(`a frame header at offset ${offset} is unreadable, and ${later}`), blocks: [] };
+  if (later !== undefined) return damaged(`a frame header at offset ${offset} is unreadable, and ${later}`);
   const headerEnd = offset + FRAME_HEADER_BYTES;
   if (isBlank(bytes, offset, headerEnd)) {
     const sectorEnd = Math.floor(offset / SECTOR_BYTES + 1) * SECTOR_BYTES;
     const whole = isBlank(bytes, offset, Math.min(sectorEnd, bytes.byteLength));
-    const verdict = whole
+    return whole
       ? torn(`the first sector of the last write, at offset ${offset}, is missing`)
       : damaged(`the header of the last frame, at offset ${offset}, is missing, but not what follows it`);
-    return { ...verdict, blocks: [] };
   }
   const cut = bytes[headerEnd - 1] === 0 && isBlank(bytes, headerEnd, bytes.byteLength);
-  const verdict = cut
+  return cut
     ? torn(`the last write, at offset ${offset}, ends within its header`)
     : damaged(`the header of the last frame, at offset ${offset}, is wrong`);
-  return { ...verdict, blocks: [] };
 }
 
 /** Searches every aligned offset after a frame for the header of a later write. */
@@ -180,9 +161,9 @@ function isZero(bytes: Uint8Array, from: number, to: number): boolean {
 }
 
 function torn(reason: string): Verdict {
-  return { kind: 'torn', reason };
+  return { kind: 'torn', reason, blocks: [] };
 }
 
 function damaged(reason: string): Verdict {
-  return { kind: 'damaged', reason };
+  return { kind: 'damaged', reason, blocks: [] };
 }
