@@ -5,6 +5,11 @@ export function checksum(bytes: Uint8Array, from: number, to: number, seed = 0):
   return crc32(bytes.subarray(from, to), seed);
 }
 
+/** Returns the checksum that ends a text file, as eight hexadecimal digits. */
+export function checkOf(text: string, encoding: BufferEncoding): string {
+  return crc32(Buffer.from(text, encoding)).toString(16).padStart(8, '0');
+}
+
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

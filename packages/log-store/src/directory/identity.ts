@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import { integerFault } from '@zkl/consensus/internal';
-import { checksum } from '../base/bytes.ts';
+import { checkOf } from '../base/bytes.ts';
 import { writeAtomically, readTextFile, type Disk } from '../disk/disk.ts';
 import { refuse } from '../base/argument-error.ts';
 import { LogStoreError } from '../base/errors.ts';
@@ -63,7 +63,7 @@ async function readMeta(
   if (text === undefined) return undefined;
   const match = META.exec(text);
   const [, format, clusterId, serverId, check] = match ?? [];
-  if (clusterId === undefined || check !== checkOf(text.slice(0, text.lastIndexOf('check ')))) {
+  if (clusterId === undefined || check !== checkOf(text.slice(0, text.lastIndexOf('check ')), 'latin1')) {
     throw new LogStoreError(
       'FOLDER_DAMAGED',
       `The file ${directory}/${META_FILE} is damaged. ${LOST_DIRECTORY_ADVICE}`,
@@ -87,10 +87,5 @@ export async function writeIdentity(
   format = FORMAT_VERSION,
 ): Promise<void> {
   const text = `zkl data folder, format ${format}\ncluster ${identity.clusterId}\nserver ${identity.serverId}\n`;
-  await writeAtomically(disk, directory, META_FILE, Buffer.from(`${text}check ${checkOf(text)}\n`, 'utf8'));
-}
-
-function checkOf(text: string): string {
-  const bytes = Buffer.from(text, 'latin1');
-  return checksum(bytes, 0, bytes.byteLength).toString(16).padStart(8, '0');
+  await writeAtomically(disk, directory, META_FILE, Buffer.from(`${text}check ${checkOf(text, 'latin1')}\n`, 'utf8'));
 }

@@ -1,4 +1,4 @@
-import { checksum } from '../base/bytes.ts';
+import { checkOf } from '../base/bytes.ts';
 import { writeAtomically, readTextFile, type Disk } from '../disk/disk.ts';
 import { NOTES_FILE } from '../base/format.ts';
 
@@ -54,7 +54,7 @@ export class Notes {
       this.#disk,
       this.#directory,
       NOTES_FILE,
-      Buffer.from(`${body}check ${checkOf(body)}\n`, 'utf8'),
+      Buffer.from(`${body}check ${checkOf(body, 'utf8')}\n`, 'utf8'),
     );
     this.#notes = notes;
   }
@@ -64,16 +64,11 @@ function parse(text: string): Map<string, string> | undefined {
   const lines = text.split('\n');
   const isWhole = lines.length >= 3 && lines[0] === HEAD && lines.at(-1) === '';
   const body = text.slice(0, text.lastIndexOf('check '));
-  if (!isWhole || lines.at(-2) !== `check ${checkOf(body)}`) return undefined;
+  if (!isWhole || lines.at(-2) !== `check ${checkOf(body, 'utf8')}`) return undefined;
   return new Map(
     lines.slice(1, -2).map((line) => {
       const at = line.indexOf(' ');
       return [line.slice(0, at), line.slice(at + 1)];
     }),
   );
-}
-
-function checkOf(text: string): string {
-  const bytes = Buffer.from(text, 'utf8');
-  return checksum(bytes, 0, bytes.byteLength).toString(16).padStart(8, '0');
 }
