@@ -1,7 +1,7 @@
 import { weightOfAll } from '../core/block.ts';
 import type { Envelope, PersistBatch } from '../core/core-io.ts';
 import type { LogStore, LogWrite } from './ports.ts';
-import { asError } from './as-error.ts';
+import { asError, codeOf } from './as-error.ts';
 
 /**
  * The maximum size of one group commit. A learner that is catching up acknowledges each group, so
@@ -109,7 +109,7 @@ export class Persister {
 
   #onFailed(batches: PersistBatch[], error: unknown): void {
     this.#busy = false;
-    if (isDiskFull(error)) {
+    if (codeOf(error) === 'DISK_FULL') {
       this.#queue.unshift(...batches);
       this.#setDiskFull(true);
     } else {
@@ -131,10 +131,6 @@ export class Persister {
     this.#idle = [];
     for (const resolve of idle) resolve();
   }
-}
-
-export function isDiskFull(error: unknown): boolean {
-  return typeof error === 'object' && error !== null && 'code' in error && error.code === 'DISK_FULL';
 }
 
 function mergeBatches(batches: readonly PersistBatch[]): LogWrite {

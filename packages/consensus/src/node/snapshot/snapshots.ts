@@ -1,12 +1,11 @@
 import type { LoggedMemberList } from '../../core/member-list.ts';
 import type { ServerId } from '../../core/server-id.ts';
 import { compareZxid, ZXID_ZERO, type Zxid } from '../../core/zxid.ts';
-import { isDiskFull } from '../persister.ts';
 import type { SnapshotPacer } from './snapshot-pacer.ts';
 import type { Clock, LogStore, PeerTransport, SnapshotReader, StateMachine } from '../ports.ts';
 import type { SnapshotBacklog } from './snapshot-backlog.ts';
 import { encodeSnapshotPrefix } from './snapshot-prefix.ts';
-import { asError } from '../as-error.ts';
+import { asError, codeOf } from '../as-error.ts';
 
 /**
  * A transfer reports progress to the core every this many chunks. The number is small, because
@@ -272,8 +271,8 @@ export class Snapshots {
       // Neither a full disk nor a superseded snapshot is fatal. On a full disk the log is kept, and
       // the snapshot is retried later. A snapshot is superseded if one from the leader was
       // installed meanwhile (node simulation, seed 3456).
-      if (isDiskFull(error)) return this.#setDiskFullAt(this.#options.clock.monotonicMs());
-      if (error instanceof Abandoned || isSuperseded(error)) return;
+      if (codeOf(error) === 'DISK_FULL') return this.#setDiskFullAt(this.#options.clock.monotonicMs());
+      if (error instanceof Abandoned || codeOf(error) === 'SNAPSHOT_OVERTAKEN') return;
       this.#options.onFatal(asError(error));
     } finally {
       this.#isFinishing = false;
@@ -352,10 +351,6 @@ export class Snapshots {
 }
 
 class Abandoned extends Error {}
-
-function isSuperseded(error: unknown): boolean {
-  return typeof error === 'object' && error !== null && 'code' in error && error.code === 'SNAPSHOT_OVERTAKEN';
-}
 
 /** Passes the chunks through, and calls `onProgress` for every fourth one. */
 export async function* reportingProgress(
