@@ -76,6 +76,12 @@ export function pattern(length: number, seed: number): Uint8Array {
   return Uint8Array.from({ length }, (_, at) => 1 + ((at * 31 + seed * 17) % 255));
 }
 
+/** Yields the bytes as consecutive views of at most `pieceBytes`. */
+export async function* inPieces(bytes: Uint8Array, pieceBytes: number): AsyncIterable<Uint8Array> {
+  for (let at = 0; at < bytes.byteLength; at += pieceBytes)
+    yield await Promise.resolve(bytes.subarray(at, at + pieceBytes));
+}
+
 /**
  * A block in a form that tests can compare: without the optional cached record, and with a hash
  * instead of the payload.

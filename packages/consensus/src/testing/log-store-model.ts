@@ -3,7 +3,7 @@ import type { Block } from '../core/block.ts';
 import { endOf } from '../core/block.ts';
 import { compareZxid, sameZxid, type Zxid, ZXID_ZERO } from '../core/zxid.ts';
 import type { HardState, LogRead } from '../node/ports.ts';
-import { type ComparableBlock, comparableBlock, digest, pattern } from './log-samples.ts';
+import { type ComparableBlock, comparableBlock, digest, inPieces, pattern } from './log-samples.ts';
 import type { StoreFixture } from './log-store-fixture.ts';
 
 type ComparableRead =
@@ -69,7 +69,7 @@ async function oneStep(
   else if (dice < 84) {
     const zxid = { epoch: model.last.epoch + random(2), counter: model.last.counter + 1 + random(50) };
     const bytes = pattern(random(150_000), step);
-    await fixture.store.installSnapshot(zxid, chunksOf(bytes));
+    await fixture.store.installSnapshot(zxid, inPieces(bytes, 40_000));
     Object.assign(model, { blocks: [], base: zxid, snapshots: [{ zxid, state: digest(bytes) }] });
   } else await reopen(fixture, model);
 }
@@ -116,7 +116,7 @@ async function save(
   const zxid = later[random(later.length)];
   if (zxid === undefined) return;
   const bytes = pattern(random(150_000), step);
-  await fixture.store.saveSnapshot(zxid, chunksOf(bytes));
+  await fixture.store.saveSnapshot(zxid, inPieces(bytes, 40_000));
   model.snapshots.push({ zxid, state: digest(bytes) });
 }
 
@@ -141,13 +141,6 @@ async function compare(fixture: StoreFixture, model: Model, random: (below: numb
 
 function normal(read: LogRead): ComparableRead {
   return read.kind === 'blocks' ? { kind: 'blocks', blocks: read.blocks.map(comparableBlock) } : read;
-}
-
-async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < bytes.byteLength; at += 40_000) {
-    await Promise.resolve();
-    yield bytes.subarray(at, at + 40_000);
-  }
 }
 
 /** Returns a seeded random number generator (mulberry32), which is the same on every platform. */

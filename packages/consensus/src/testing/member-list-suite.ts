@@ -3,7 +3,7 @@ import { endOf, type Block } from '../core/block.ts';
 import type { LoggedMemberList } from '../core/member-list.ts';
 import { ZXID_ZERO } from '../core/zxid.ts';
 import { encodeSnapshotPrefix } from '../node/snapshot/snapshot-prefix.ts';
-import { comparableBlock, digest, pattern, sampleMemberList } from './log-samples.ts';
+import { comparableBlock, digest, inPieces, pattern, sampleMemberList } from './log-samples.ts';
 import { type StoreTest } from './log-store-fixture.ts';
 
 /** The part of the log store suite for stores that set `storesMemberLists`. Others skip it. */
@@ -65,18 +65,14 @@ function snapshotTests(test: StoreTest): void {
     await fixture.append(fixture.maker.nextMembers(sampleMemberList(3)));
     const installed = { zxid: { epoch: 2, counter: 0 }, list: sampleMemberList(5) };
     const bytes = Uint8Array.from([...encodeSnapshotPrefix(installed), ...pattern(100, 1)]);
-    await fixture.store.installSnapshot({ epoch: 2, counter: 9 }, inPieces(bytes));
+    await fixture.store.installSnapshot({ epoch: 2, counter: 9 }, inPieces(bytes, 7));
     expect((await fixture.reopen()).memberLists).toEqual([installed]);
     expect((await fixture.readSnapshot())?.state).toBe(digest(bytes));
-    await fixture.store.installSnapshot({ epoch: 3, counter: 1 }, inPieces(pattern(100, 2)));
+    await fixture.store.installSnapshot({ epoch: 3, counter: 1 }, inPieces(pattern(100, 2), 7));
     expect((await fixture.reopen()).memberLists).toBeUndefined();
   });
 }
 
 function loggedIn(block: Block): LoggedMemberList {
   return { zxid: endOf(block), list: block.members! };
-}
-
-async function* inPieces(bytes: Uint8Array): AsyncIterable<Uint8Array> {
-  for (let at = 0; at < bytes.byteLength; at += 7) yield await Promise.resolve(bytes.subarray(at, at + 7));
 }
