@@ -27,7 +27,6 @@ export class MemoryNetwork {
   readonly #sockets = new Map<Party, Set<MemorySocket>>();
   /** The owner of each address, which is remembered after the owner stops listening. */
   readonly #parties = new Map<string, Party>();
-  readonly #frozen = new Set<Party>();
   readonly #blocks = new Set<Directions>();
   readonly #delays = new Map<string, number>();
   readonly #scope = new AsyncResource('zkl.network');
@@ -98,18 +97,6 @@ export class MemoryNetwork {
     };
   }
 
-  /** Blocks all traffic to and from a party. */
-  freeze(party: Party): void {
-    this.#frozen.add(party);
-    this.#settle();
-  }
-
-  /** Unblocks a frozen party, and delivers the traffic that was held back. */
-  thaw(party: Party): void {
-    this.#frozen.delete(party);
-    this.#settle();
-  }
-
   /**
    * Blocks the directions for which `isCut` returns true, and unblocks all others, which delivers
    * the traffic that they held back.
@@ -142,7 +129,6 @@ export class MemoryNetwork {
   }
 
   #isClosed(from: Party, to: Party): boolean {
-    if (this.#frozen.has(from) || this.#frozen.has(to)) return true;
     return [this.#isCut, ...this.#blocks].some((isBlocked) => isBlocked(from, to));
   }
 

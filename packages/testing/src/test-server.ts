@@ -34,6 +34,7 @@ export class TestServer {
   #clock = new TestClock();
   #server: ZklServer | undefined;
   #state: TestServerState = 'down';
+  #unblock: (() => void) | undefined;
 
   /** Servers are created by their cluster. */
   constructor(
@@ -116,7 +117,7 @@ export class TestServer {
    */
   async kill(): Promise<void> {
     const { server } = this;
-    if (this.#state === 'paused') this.#network.thaw(this.id);
+    if (this.#state === 'paused') this.#thaw();
     this.#onGone(server);
     this.#network.reset(this.id);
     this.#clock.resume();
@@ -137,14 +138,14 @@ export class TestServer {
     if (this.#state !== 'running') throw new TestClusterError('WRONG_STATE', `server ${this.id} is ${this.#state}`);
     this.#state = 'paused';
     this.#clock.pause();
-    this.#network.freeze(this.id);
+    this.#unblock ??= this.#network.block((from, to) => from === this.id || to === this.id);
   }
 
   /** Resumes a paused server, like SIGCONT. */
   resume(): void {
     if (this.#state !== 'paused') throw new TestClusterError('WRONG_STATE', `server ${this.id} is ${this.#state}`);
     this.#state = 'running';
-    this.#network.thaw(this.id);
+    this.#thaw();
     this.#clock.resume();
   }
 
@@ -159,6 +160,11 @@ export class TestServer {
    */
   failDisk(code: string | undefined): void {
     this.#disk.failure = code;
+  }
+
+  #thaw(): void {
+    this.#unblock?.();
+    this.#unblock = undefined;
   }
 
   #listen(onConnection: (socket: Socket) => void): OtherListener {
