@@ -43,11 +43,11 @@ export async function helpOpen(call: BarrierCall, size: number, own: OwnZnode, s
   }
 
   const entries = await listEntries(call);
-  const arrivedAt = entries.reduce((last, { czxid }) => (czxid > last ? czxid : last), 0n);
+  const arrivedAt = entries.reduce((last, { stat }) => (stat.czxid > last ? stat.czxid : last), 0n);
   // Participants of 0.13 have another prefix, and confirm nothing.
-  const alive = entries.filter(({ name, mzxid }) => mzxid >= arrivedAt || !name.startsWith(PREFIX));
+  const alive = entries.filter(({ name, stat }) => stat.mzxid >= arrivedAt || !name.startsWith(PREFIX));
   if (alive.length >= size) {
-    const mark = alive.every(({ dataLength }) => dataLength > 0) ? MARK : null;
+    const mark = alive.every(({ stat }) => stat.dataLength > 0) ? MARK : null;
     await session.create(path + OPEN, mark, { ...options, ifAbsent: true });
     return;
   }

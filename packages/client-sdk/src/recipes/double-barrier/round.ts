@@ -71,9 +71,9 @@ async function supervise(call: BarrierCall, czxid: bigint): Promise<void> {
   for (let { open, zxid } = await readState(call); open?.czxid === czxid; { open, zxid } = await readState(call)) {
     const { mzxid, dataLength } = open;
     const entries = await listEntries(call);
-    const admitted = entries.filter((entry) => entry.czxid < mzxid);
+    const admitted = entries.filter(({ stat }) => stat.czxid < mzxid);
     // Participants of 0.14 answer no call, so any entry of their round must count as alive.
-    const isMixed = (dataLength === 0 && admitted.length > 0) || entries.some((entry) => entry.dataLength === 0);
+    const isMixed = (dataLength === 0 && admitted.length > 0) || entries.some(({ stat }) => stat.dataLength === 0);
     const unchanged = session.transaction().when(path + OPEN, { mzxid });
     if (isMixed ? admitted.length < entries.length : admitted.length === 0) {
       const step = isMixed ? unchanged.set(path + OPEN, null) : unchanged.delete(path + OPEN);

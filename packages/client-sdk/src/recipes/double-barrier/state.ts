@@ -1,5 +1,5 @@
 /** Reads of a barrier's znodes, and waits for their next change. */
-import type { Child, Stat } from '../../base/api/results.ts';
+import type { Stat } from '../../base/api/results.ts';
 import type { WatchEvent, WatchOptions } from '../../base/api/watch.ts';
 import { isZklError } from '../../base/api/zkl-error.ts';
 import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
@@ -8,7 +8,7 @@ import type { Session } from '../../client/api/session.ts';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
 import { pause } from '../internal/retry.ts';
 import { untilEvent } from '../internal/until-aborted.ts';
-import { contenderOf } from '../lock-queue/entries-ahead.ts';
+import { listContenders, type Entry } from '../lock-queue/queue-front.ts';
 import { MEMBERS, OPEN } from './znode-layout.ts';
 
 const POLL_MS = 1_000;
@@ -37,15 +37,8 @@ export async function readState({ session, path, signal }: BarrierCall): Promise
   return { zxid, open, members };
 }
 
-export async function listEntries({ session, path, signal }: BarrierCall): Promise<(Child & Stat)[]> {
-  const entries: (Child & Stat)[] = [];
-  try {
-    for await (const child of session.children(path + MEMBERS, { ...RECIPE_CALL_OPTIONS, signal, withStat: true }))
-      if (contenderOf(child) !== undefined) entries.push({ ...child, ...child.stat! });
-  } catch (error) {
-    if (!isZklError(error, 'NO_NODE')) throw error;
-  }
-  return entries;
+export function listEntries({ session, path, signal }: BarrierCall): Promise<Entry[]> {
+  return listContenders(session, path + MEMBERS, { ...RECIPE_CALL_OPTIONS, signal });
 }
 
 /** What to watch, and which event to wait for. Default: any. */

@@ -1,7 +1,6 @@
 /** Asks the holders and waiters of a lock to stop: see `entry-cancellation.ts`. */
 import type { CallOptions } from '../../base/api/call-options.ts';
 import type { ChangeEvent } from '../../base/api/watch.ts';
-import { isZklError } from '../../base/api/zkl-error.ts';
 import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
 import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.ts';
 import { requirePath } from '../../base/options/path.ts';
@@ -12,8 +11,7 @@ import { requireTimeout } from '../../engine/shared/resolve-options.ts';
 import { diagnosticsOf } from '../internal/internals-of.ts';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
 import { failAs } from '../internal/reword-error.ts';
-import { contenderOf } from './entries-ahead.ts';
-import type { Entry } from './queue-front.ts';
+import { listContenders, type Entry } from './queue-front.ts';
 
 type Via = Parameters<typeof cancelLock>[0];
 
@@ -80,7 +78,7 @@ export async function cancelLock(
   const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, diagnosticsOf(client).timeoutMs);
   const call = { ...IGNORED_BY_HANDOVERS, signal, timeoutMs };
 
-  const entries = await listQueue(client, path, call);
+  const entries = await listContenders(client, path, { ...call, withData: true });
   const firstWriter = entries.findIndex(({ prefix }) => prefix !== 'read-');
   const holderCount = firstWriter < 0 ? entries.length : Math.max(1, firstWriter);
   const holders = entries.slice(0, holderCount).filter(({ stat }) => stat.czxid === (token ?? stat.czxid));
@@ -96,22 +94,9 @@ export async function cancelLock(
 
 /** Cancels the entries that were created before a zxid. After an abort it starts no more writes. */
 export async function cancelEarlier(via: Via, path: string, before: bigint, signal?: AbortSignal): Promise<void> {
-  const entries = await listQueue(via, path, RECIPE_CALL_OPTIONS);
+  const entries = await listContenders(via, path, { ...RECIPE_CALL_OPTIONS, withData: true });
   const earlier = entries.filter(({ stat }) => stat.czxid < before && stat.mzxid === stat.czxid);
   await request(via, earlier, RECIPE_CALL_OPTIONS, signal).catch(failAs('withLock'));
-}
-
-async function listQueue(via: Via, path: string, options: CallOptions): Promise<Entry[]> {
-  const entries: Entry[] = [];
-  try {
-    for await (const child of via.children(path, { ...options, withStat: true, withData: true })) {
-      const entry = contenderOf(child);
-      if (entry !== undefined) entries.push({ ...child, ...entry, stat: child.stat! });
-    }
-  } catch (error) {
-    if (!isZklError(error, 'NO_NODE')) throw error;
-  }
-  return entries.sort((a, b) => a.number - b.number);
 }
 
 function isCancellable({ prefix }: Entry): boolean {

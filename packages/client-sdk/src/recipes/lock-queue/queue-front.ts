@@ -4,7 +4,6 @@ import type { ChildrenOptions } from '../../base/api/call-options.ts';
 import type { Child, Stat } from '../../base/api/results.ts';
 import { isZklError } from '../../base/api/zkl-error.ts';
 import type { Session } from '../../client/api/session.ts';
-import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
 import { AFTER_DIGITS, canSkip, contenderOf, QUEUE_PAGE_SIZE, type QueueEntry } from './entries-ahead.ts';
 
 /** The queue entry of a contender. */
@@ -57,14 +56,20 @@ export async function readFront(
   }
 }
 
-/** The number of contenders among the children of a znode, which need not exist. */
-export async function countContenders(session: Session, parentPath: string): Promise<number> {
-  let count = 0;
+/** The contenders among the children of a znode, which need not exist, oldest first. */
+export async function listContenders(
+  via: Pick<Session, 'children'>,
+  parentPath: string,
+  options: ChildrenOptions,
+): Promise<Entry[]> {
+  const entries: Entry[] = [];
   try {
-    for await (const child of session.children(parentPath, { ...RECIPE_CALL_OPTIONS, withStat: true }))
-      if (contenderOf(child) !== undefined) count += 1;
+    for await (const child of via.children(parentPath, { ...options, withStat: true })) {
+      const entry = contenderOf(child);
+      if (entry !== undefined) entries.push({ ...child, ...entry, stat: child.stat! });
+    }
   } catch (error) {
     if (!isZklError(error, 'NO_NODE')) throw error;
   }
-  return count;
+  return entries.sort((a, b) => a.number - b.number);
 }

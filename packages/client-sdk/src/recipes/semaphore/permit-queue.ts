@@ -39,7 +39,7 @@ import { rewordError } from '../internal/reword-error.ts';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
 import { untilAborted } from '../internal/until-aborted.ts';
 import { AFTER_DIGITS, contenderOf } from '../lock-queue/entries-ahead.ts';
-import { countContenders } from '../lock-queue/queue-front.ts';
+import { listContenders } from '../lock-queue/queue-front.ts';
 import { addEntry, createdEntryOf, createEntry, type OwnEntry, type EntryOptions } from '../lock-queue/create-entry.ts';
 import type { Permits } from './limit.ts';
 import { StoredLimit } from './stored-limit.ts';
@@ -167,7 +167,7 @@ export class PermitQueue {
     const { limit, limitAt, ahead, zxid, queue, permits, later } = listing;
     const held = listing.hasOnlyPermits
       ? (permits?.numChildren ?? 0)
-      : await countContenders(this.#session, this.permitOptions.parentPath);
+      : (await listContenders(this.#session, this.permitOptions.parentPath, RECIPE_CALL_OPTIONS)).length;
     const free = limit - held;
     const spare = free - (queue?.numChildren ?? 0);
     const aloneAt = queue?.numChildren === length ? queue.cversion : undefined;
