@@ -3,7 +3,6 @@ import type { Calls } from '../client/api/calls.ts';
 import type { DataInput } from '../base/api/call-options.ts';
 import { decodeText, requireData } from '../engine/codec/znode-data.ts';
 import type { ZklErrorCode } from '../base/api/error-code.ts';
-import type { ChildrenPage } from '../base/api/results.ts';
 import { makeError } from '../base/api/zkl-error.ts';
 import type { Session } from '../client/api/session.ts';
 import { dispose, joinSignals } from '../base/signals/join-signals.ts';
@@ -23,7 +22,7 @@ import { pause } from './internal/retry.ts';
 import { DeletionWatch, type OnLoss } from './internal/ownership/deletion-watch.ts';
 import { Taker, type Claim } from './queue/taker.ts';
 import { ITEM_PREFIX } from './queue/znode-layout.ts';
-import { QUEUE_PAGE_SIZE, queueOf } from './lock-queue/entries-ahead.ts';
+import { pageOf, QUEUE_PAGE_SIZE, queueOf } from './lock-queue/entries-ahead.ts';
 import { waitLimitOf, reasonOf, untilAborted } from './internal/until-aborted.ts';
 import { IMPLICIT_CONTAINER } from '../base/call-markers/implicit-container.ts';
 import { WITH_CONTAINERS } from '../base/call-markers/with-containers.ts';
@@ -272,21 +271,16 @@ export class Queue {
       { children: `${this.path}/claims`, startAfter, pageSize },
     ] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, RECIPE_CALL_OPTIONS);
-    const pages = answers.map((answer): ChildrenPage | undefined => {
-      if (answer.kind !== 'failed') return answer.page;
-      if (answer.error.code !== 'NO_NODE') throw answer.error;
-      return undefined;
-    });
-    this.#claims = pages[1]?.stat.numChildren ?? 0;
+    const [items, claims] = [pageOf(answers[0]), pageOf(answers[1])];
+    this.#claims = claims.stat?.numChildren ?? 0;
     // The two listings can be compared only as far as both are complete.
-    const [next] = pages.flatMap((page) => (page?.more === true ? page.children.at(-1)!.name : [])).sort();
-    const [items, claims] = pages;
-    const sizes = new Map(items?.children.map(({ name, stat }) => [name, stat!.dataLength]));
-    for (const { name } of claims?.children ?? []) sizes.delete(name);
+    const [next] = [items, claims].flatMap((page) => (page.more ? page.children.at(-1)!.name : [])).sort();
+    const sizes = new Map(items.children.map(({ name, stat }) => [name, stat!.dataLength]));
+    for (const { name } of claims.children) sizes.delete(name);
     const free = queueOf([...sizes.keys()])
       .filter(({ name }) => next === undefined || name <= next)
       .map(({ name }) => ({ name, bytes: sizes.get(name)! }));
-    return { free, lacksClaims: claims === undefined, zxid, next };
+    return { free, lacksClaims: claims.stat === undefined, zxid, next };
   }
 
   /**

@@ -1,5 +1,6 @@
 import { formatEntryName, lockEntryOf, parseEntryName, type EntryName } from '@zkl/wire/internal';
 import type { Child, ChildrenPage, Stat } from '../../base/api/results.ts';
+import type { ZklError } from '../../base/api/zkl-error.ts';
 import type { Session } from '../../client/api/session.ts';
 import { RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.ts';
 
@@ -27,6 +28,15 @@ export function contenderOf({ name, stat }: Child): QueueEntry | undefined {
  */
 export function canSkip({ prefix }: QueueEntry): boolean {
   return /[^\da-f]/.test(prefix);
+}
+
+/** A missing parent znode counts as an empty one. */
+export function pageOf(
+  answer: { readonly kind: 'children'; readonly page: ChildrenPage } | { readonly kind: 'failed'; error: ZklError },
+): Pick<ChildrenPage, 'children' | 'more'> & Partial<Pick<ChildrenPage, 'stat'>> {
+  if (answer.kind !== 'failed') return answer.page;
+  if (answer.error.code !== 'NO_NODE') throw answer.error;
+  return { children: [], more: false };
 }
 
 /** What is known about the entries ahead of our own. */

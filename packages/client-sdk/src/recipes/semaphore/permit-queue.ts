@@ -29,8 +29,8 @@
  */
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { formatEntryName, nextEntryNumber } from '@zkl/wire/internal';
-import type { Child, ChildrenPage, Stat } from '../../base/api/results.ts';
-import { isZklError, type ZklError } from '../../base/api/zkl-error.ts';
+import type { Child, Stat } from '../../base/api/results.ts';
+import { isZklError } from '../../base/api/zkl-error.ts';
 import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.ts';
 import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handovers.ts';
 import type { Session } from '../../client/api/session.ts';
@@ -38,7 +38,7 @@ import { closedError } from '../../engine/work/shutdown-drain.ts';
 import { rewordError } from '../internal/reword-error.ts';
 import { RECIPE_CALL_OPTIONS } from '../internal/ownership/own-znode.ts';
 import { untilAborted } from '../internal/until-aborted.ts';
-import { AFTER_DIGITS, contenderOf } from '../lock-queue/entries-ahead.ts';
+import { AFTER_DIGITS, contenderOf, pageOf } from '../lock-queue/entries-ahead.ts';
 import { listContenders } from '../lock-queue/queue-front.ts';
 import { addEntry, createdEntryOf, createEntry, type OwnEntry, type EntryOptions } from '../lock-queue/create-entry.ts';
 import type { Permits } from './limit.ts';
@@ -343,13 +343,4 @@ function onePerJoin(entries: readonly Child[]): string[] {
 
 function isPermit(child: Child): boolean {
   return contenderOf(child)?.prefix === PERMIT_PREFIX;
-}
-
-/** A missing parent znode counts as an empty one. */
-function pageOf(
-  answer: { readonly kind: 'children'; readonly page: ChildrenPage } | { readonly kind: 'failed'; error: ZklError },
-): Pick<ChildrenPage, 'children' | 'more'> & Partial<Pick<ChildrenPage, 'stat'>> {
-  if (answer.kind !== 'failed') return answer.page;
-  if (answer.error.code !== 'NO_NODE') throw answer.error;
-  return { children: [], more: false };
 }
