@@ -6,8 +6,7 @@ import { IMPLICIT_CONTAINER } from '../../base/call-markers/implicit-container.t
 import { internalsOf } from '../internal/internals-of.ts';
 import type { Turn } from '../../engine/stream/connection/stream-lock-waiters.ts';
 import { explainMissing, ancestorsOf, RECIPE_CALL_OPTIONS, type OwnZnode } from '../internal/ownership/own-znode.ts';
-import { parseEntryName } from '@zkl/wire/internal';
-import type { QueueEntry } from './entries-ahead.ts';
+import { parseEntryName, type EntryName } from '@zkl/wire/internal';
 import type { Front } from './queue-front.ts';
 import { rewordError } from '../internal/reword-error.ts';
 
@@ -34,7 +33,7 @@ export interface EntryOptions {
 }
 
 /** A queue entry that this client created. */
-export interface OwnEntry extends QueueEntry, OwnZnode {
+export interface OwnEntry extends EntryName, OwnZnode {
   /** The length of the queue before this entry was added. */
   readonly countBefore: number;
   /** Set if the server was asked to report when this entry is the first. */

@@ -9,16 +9,13 @@ export const QUEUE_PAGE_SIZE = 64;
 /** The first character that sorts after all digits. */
 export const AFTER_DIGITS = ':';
 
-/** One queue entry: a sequential znode. */
-export type QueueEntry = EntryName;
-
 /** The queue entries among `names`, sorted by sequence number. */
-export function queueOf(names: readonly string[]): readonly QueueEntry[] {
+export function queueOf(names: readonly string[]): readonly EntryName[] {
   return names.flatMap((name) => parseEntryName(name) ?? []).sort((a, b) => a.number - b.number);
 }
 
 /** The queue entry of a child that was listed with its stat, if it is a contender. */
-export function contenderOf({ name, stat }: Child): QueueEntry | undefined {
+export function contenderOf({ name, stat }: Child): EntryName | undefined {
   return lockEntryOf(name, stat?.ephemeralOwner !== 0n);
 }
 
@@ -26,7 +23,7 @@ export function contenderOf({ name, stat }: Child): QueueEntry | undefined {
  * Whether a listing may jump over all names that continue this prefix with a digit. After a prefix
  * of only hexadecimal digits, or none, those would include kazoo's entries.
  */
-export function canSkip({ prefix }: QueueEntry): boolean {
+export function canSkip({ prefix }: EntryName): boolean {
   return /[^\da-f]/.test(prefix);
 }
 
@@ -42,7 +39,7 @@ export function pageOf(
 /** What is known about the entries ahead of our own. */
 export interface Ahead {
   /** The nearest earlier entry that blocks ours, which is the one to wait for. */
-  readonly blocker: QueueEntry | undefined;
+  readonly blocker: EntryName | undefined;
   /**
    * No entry lies between `blocker` and ours; if `blocker` is undefined, no entry is ahead at
    * all. Also false if the listing was incomplete.
@@ -65,7 +62,7 @@ export interface Ahead {
 export class EntriesAhead {
   readonly #session: Session;
   readonly #parentPath: string;
-  readonly #own: QueueEntry & OwnZnode;
+  readonly #own: EntryName & OwnZnode;
   readonly #waitsFor: ((prefix: string) => boolean) | undefined;
 
   /**
@@ -75,7 +72,7 @@ export class EntriesAhead {
   constructor(
     session: Session,
     parentPath: string,
-    own: QueueEntry & OwnZnode,
+    own: EntryName & OwnZnode,
     waitsFor: ((prefix: string) => boolean) | undefined,
   ) {
     this.#session = session;
@@ -148,8 +145,8 @@ export class EntriesAhead {
    * Finds the nearest earlier entry that blocks ours. The pages need not be read at the same zxid,
    * because earlier entries can only disappear and are never recreated.
    */
-  async #last(first: ChildrenPage, others: ChildrenPage): Promise<QueueEntry | undefined> {
-    let last: QueueEntry | undefined;
+  async #last(first: ChildrenPage, others: ChildrenPage): Promise<EntryName | undefined> {
+    let last: EntryName | undefined;
     // Skipped entries that are far ahead of ours matter only if no prefix has a near one.
     let hasSkippedFar = false;
     for (let page = first; ;) {
@@ -177,8 +174,8 @@ export class EntriesAhead {
     }
   }
 
-  async #lastOfAll(): Promise<QueueEntry | undefined> {
-    let last: QueueEntry | undefined;
+  async #lastOfAll(): Promise<EntryName | undefined> {
+    let last: EntryName | undefined;
     let startAfter: string | undefined;
     for (;;) {
       const page = await this.#page(startAfter, 1_000);
@@ -192,18 +189,18 @@ export class EntriesAhead {
     return this.#session.listChildren(this.#parentPath, { ...this.#options, withStat: true, startAfter, pageSize });
   }
 
-  #lastOf(page: ChildrenPage): QueueEntry | undefined {
+  #lastOf(page: ChildrenPage): EntryName | undefined {
     return this.#before(page).findLast((entry) => this.#blocks(entry));
   }
 
-  #before({ children }: ChildrenPage): readonly QueueEntry[] {
+  #before({ children }: ChildrenPage): readonly EntryName[] {
     return children
       .flatMap((child) => contenderOf(child) ?? [])
       .filter(({ number }) => number < this.#own.number)
       .sort((a, b) => a.number - b.number);
   }
 
-  #blocks({ number, prefix }: QueueEntry): boolean {
+  #blocks({ number, prefix }: EntryName): boolean {
     return number < this.#own.number && (this.#waitsFor?.(prefix) ?? true);
   }
 
@@ -213,7 +210,7 @@ export class EntriesAhead {
   }
 }
 
-function later(a: QueueEntry | undefined, b: QueueEntry | undefined): QueueEntry | undefined {
+function later(a: EntryName | undefined, b: EntryName | undefined): EntryName | undefined {
   return a === undefined || (b !== undefined && b.number > a.number) ? b : a;
 }
 

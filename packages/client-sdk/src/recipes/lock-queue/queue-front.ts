@@ -1,13 +1,13 @@
 /** Reads of a queue by a client that has no entry in it. */
-import { nextEntryNumber } from '@zkl/wire/internal';
+import { nextEntryNumber, type EntryName } from '@zkl/wire/internal';
 import type { ChildrenOptions } from '../../base/api/call-options.ts';
 import type { Child, Stat } from '../../base/api/results.ts';
 import { isZklError } from '../../base/api/zkl-error.ts';
 import type { Session } from '../../client/api/session.ts';
-import { AFTER_DIGITS, canSkip, contenderOf, QUEUE_PAGE_SIZE, type QueueEntry } from './entries-ahead.ts';
+import { AFTER_DIGITS, canSkip, contenderOf, QUEUE_PAGE_SIZE } from './entries-ahead.ts';
 
 /** The queue entry of a contender. */
-export interface Entry extends QueueEntry, Child {
+export interface Entry extends EntryName, Child {
   readonly stat: Stat;
 }
 
@@ -38,7 +38,7 @@ export async function readFront(
       const { children, more, stat } = await session.listChildren(parentPath, { ...options, ...next, withStat: true });
       parent ??= stat;
       const issued = nextEntryNumber(stat);
-      let entry: QueueEntry | undefined;
+      let entry: EntryName | undefined;
       for (const child of children) {
         entry = contenderOf(child);
         if (entry !== undefined && entry.number < (first?.number ?? issued) && counts(entry.prefix))
