@@ -24,31 +24,23 @@ const integers: Codec<bigint> = {
  * time and the others retry. This is not meant for thousands of updates per second.
  */
 export class Counter {
-  readonly #node: TypedNode<bigint>;
+  readonly #value: AtomicValue<bigint>;
 
   /** @param calls - A client, or a session. */
   constructor(calls: Calls, path: string) {
     checkArguments('new Counter(calls, path)', undefined, arguments[2]);
-    this.#node = calls.node(path, integers);
+    this.#value = new AtomicValue<bigint>(calls, path, integers);
   }
 
   async get(options: ReadCallOptions = {}): Promise<bigint> {
     checkArguments('get(options)', options, arguments[1]);
-    try {
-      return (await this.#node.get(options)).value;
-    } catch (error) {
-      if (isZklError(error, 'NO_NODE')) return 0n;
-      throw error;
-    }
+    return (await this.#value.get(options))?.value ?? 0n;
   }
 
   /** Adds a number. Resolves with the new value. */
   async add(by: bigint | number = 1n, options: Omit<UpdateOptions, 'create'> = {}): Promise<bigint> {
     checkArguments('add(by, options)', options, arguments[2]);
-    const { value } = await this.#node.update((now) => (now ?? 0n) + BigInt(by), {
-      ...copyOptions(options),
-      create: true,
-    });
+    const { value } = await this.#value.update((now) => (now ?? 0n) + BigInt(by), options);
     return value;
   }
 }
