@@ -8,18 +8,11 @@ import { jobStatusOf, type JobStatus } from './job-status.ts';
 /** How many znodes are read concurrently. */
 const READS_MAX = 100;
 
-/** How {@link findJobs} searches. */
-export interface JobSearch {
-  readonly options: CallOptions;
-  /** The clock that decides what is overdue. */
-  readonly now: () => number;
-}
-
 /** All jobs below `parent` at any depth, sorted by their names, which are relative paths. */
 export async function findJobs(
   calls: Pick<Calls, 'multiRead' | 'children'>,
   parent: string,
-  { options, now }: JobSearch,
+  options: CallOptions,
 ): Promise<JobStatus[]> {
   const prefix = parent === '/' ? '/' : `${parent}/`;
   const unread: string[] = [];
@@ -36,7 +29,7 @@ export async function findJobs(
   const read = async (path: string): Promise<void> => {
     const znodes = await readJob(calls, path, options);
     if (znodes !== undefined && !znodes.isUnmarked) {
-      jobs.push(jobStatusOf(path.slice(prefix.length), path, znodes, now()));
+      jobs.push(jobStatusOf(path.slice(prefix.length), path, znodes, Date.now()));
       if (!znodes.isFolder) return;
     }
     await list(path);

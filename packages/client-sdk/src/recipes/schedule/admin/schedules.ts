@@ -79,7 +79,7 @@ export class Schedules {
   async list(options: CallOptions = {}): Promise<JobStatus[]> {
     checkArguments('list(options)', options, arguments[1]);
     checkCallOptions('list', options, []);
-    return await findJobs(this.#calls, this.path, { options, now: Date.now });
+    return await findJobs(this.#calls, this.path, options);
   }
 
   async get(name: string, options: CallOptions = {}): Promise<JobStatus> {
