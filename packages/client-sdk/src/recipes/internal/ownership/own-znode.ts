@@ -115,12 +115,8 @@ export function ancestorsOf(path: string): string[] {
  *
  * @returns Whether the znode existed.
  */
-export async function removeOwn(
-  calls: Pick<Calls, 'transaction'>,
-  own: OwnZnode,
-  options: CallOptions = {},
-): Promise<boolean> {
-  const { branch } = await deletionOf(calls, own).commit(options);
+export async function removeOwn(calls: Pick<Calls, 'transaction'>, own: OwnZnode): Promise<boolean> {
+  const { branch } = await deletionOf(calls, own).commit();
   return branch === 'then';
 }
 
