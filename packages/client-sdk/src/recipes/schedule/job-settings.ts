@@ -87,6 +87,11 @@ export const OPTIONS: readonly string[] = [
 ];
 const TIMEOUT_MS_MAX = 24 * 86_400_000;
 
+/** @throws {@link BadArgumentsError} */
+export function checkObject(what: string, value: unknown, hint: string): void {
+  if (typeof value !== 'object' || value === null) throw badArguments(`Invalid ${what}: ${describeValue(value)}`, hint);
+}
+
 /** Returns the expression as it is stored. @throws {@link BadArgumentsError} */
 export function requireExpression({ cron, timeZone }: Expression): Expression {
   if (typeof cron === 'string') rejectShiftedFields(cron);
@@ -103,11 +108,7 @@ export function jobSettingsOf(
   fn: JobSettings['fn'],
   instance: string,
 ): JobSettings {
-  if (typeof options !== 'object' || options === null)
-    throw badArguments(
-      `Invalid options for schedule: ${describeValue(options)}`,
-      "Pass { cron: '0 3 * * *' }, for example",
-    );
+  checkObject('options for schedule', options, "Pass { cron: '0 3 * * *' }, for example");
   onlyKnown('schedule', options, OPTIONS);
   const { cron, timeZone = 'UTC', path = SCHEDULES_PATH, sessionTimeoutMs } = options;
   if (typeof name === 'string' && name.includes('/'))

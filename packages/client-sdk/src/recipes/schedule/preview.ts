@@ -1,6 +1,6 @@
 import { checkSetupArguments } from '../../base/options/call-arguments.ts';
 import { badArguments, onlyKnown, describeValue, integerOption } from '../../base/options/validate.ts';
-import { requireExpression, type ScheduleOptions } from './job-settings.ts';
+import { checkObject, requireExpression, type ScheduleOptions } from './job-settings.ts';
 import { SEARCH_END_YEAR } from './cron/parsed-cron.ts';
 import { timetableOf } from './cron/timetable.ts';
 
@@ -42,11 +42,7 @@ export interface SchedulePreview {
 export function previewSchedule(options: PreviewOptions): SchedulePreview {
   // An expression in place of the options gets the more helpful error below.
   checkSetupArguments('previewSchedule(options)', typeof options === 'string' ? {} : options, arguments[1]);
-  if (typeof options !== 'object' || options === null)
-    throw badArguments(
-      `Invalid options for a preview: ${describeValue(options)}`,
-      "Pass { cron: '0 3 * * *' }, for example",
-    );
+  checkObject('options for a preview', options, "Pass { cron: '0 3 * * *' }, for example");
   onlyKnown('previewSchedule', options, ['cron', 'timeZone', 'count', 'after']);
   const { cron, after = new Date() } = options;
   // As in a job's definition, null is what a database has for a zone that was left out.

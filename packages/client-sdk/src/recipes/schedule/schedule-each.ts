@@ -1,7 +1,7 @@
 import type { ZklError } from '../../base/api/zkl-error.ts';
 import { bindContext } from '../../base/runtime/async-context.ts';
 import { checkClient, checkSetupArguments } from '../../base/options/call-arguments.ts';
-import { badArguments, onlyKnown, describeValue } from '../../base/options/validate.ts';
+import { onlyKnown } from '../../base/options/validate.ts';
 import type { Client } from '../../client/api/client.ts';
 import { outsideTasks } from '../../engine/work/async-task-context.ts';
 import {
@@ -11,7 +11,7 @@ import {
   type NamedRun,
   type ScheduleEachOptions,
 } from './runner/job-list.ts';
-import { OPTIONS, jobSettingsOf } from './job-settings.ts';
+import { checkObject, OPTIONS, jobSettingsOf } from './job-settings.ts';
 import type { CloseOptions } from '../../base/options/close-options.ts';
 import { jobStopOf } from './runner/job-stop.ts';
 
@@ -66,8 +66,7 @@ export function scheduleEach(
 ): ScheduledJobs {
   checkClient('scheduleEach', client, 'session');
   checkSetupArguments('scheduleEach(client, folder, options, fn)', options, arguments[4]);
-  if (typeof options !== 'object' || options === null)
-    throw badArguments(`Invalid options for scheduleEach: ${describeValue(options)}`, 'Pass {} for the defaults');
+  checkObject('options for scheduleEach', options, 'Pass {} for the defaults');
   onlyKnown(
     'scheduleEach',
     options,
@@ -87,11 +86,7 @@ export function scheduleEach(
  * @throws {@link BadArgumentsError} for an invalid name, expression or zone, or an unknown field.
  */
 export function checkJobDefinition(definition: JobDefinition): void {
-  if (typeof definition !== 'object' || definition === null)
-    throw badArguments(
-      `Invalid job definition: ${describeValue(definition)}`,
-      "Pass { name: 'acme', cron: '0 3 * * *' }, for example",
-    );
+  checkObject('job definition', definition, "Pass { name: 'acme', cron: '0 3 * * *' }, for example");
   onlyKnown('A job definition', definition, DEFINITION_FIELDS);
   const { name, cron, timeZone } = definition;
   jobSettingsOf(name, { cron, timeZone: timeZone ?? undefined }, () => undefined, '');
