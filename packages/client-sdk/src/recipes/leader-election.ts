@@ -118,7 +118,7 @@ export class LeaderElection {
         yield entry && toLeader(entry);
     } catch (error) {
       // Like any loop over a watch, finish without an error if the application stopped it.
-      if (!isAborted(options.signal) && this.#session.state !== 'closed') throw error;
+      if (options.signal?.aborted !== true && this.#session.state !== 'closed') throw error;
     }
   }
 }
@@ -259,8 +259,4 @@ async function reportLeaders(
     }
     report(undefined);
   }
-}
-
-function isAborted(signal: AbortSignal | undefined): boolean {
-  return signal?.aborted === true;
 }

@@ -1,7 +1,6 @@
 import type { Calls } from '../../client/api/calls.ts';
-import type { CreateOptions } from '../../base/api/call-options.ts';
+import type { CallOptions, CreateOptions } from '../../base/api/call-options.ts';
 import type { CreateResult } from '../../base/api/results.ts';
-import type { CallOptions } from '../../base/api/call-options.ts';
 import { WITH_CONTAINERS } from '../../base/call-markers/with-containers.ts';
 import { recipeWrite } from './handover.ts';
 import { withParent } from './ownership/own-znode.ts';
