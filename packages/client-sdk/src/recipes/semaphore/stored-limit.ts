@@ -4,7 +4,7 @@ import { IGNORED_BY_HANDOVERS } from '../../base/call-markers/ignored-by-handove
 import { describeValue } from '../../base/options/validate.ts';
 import type { Session } from '../../client/api/session.ts';
 import { decodeText } from '../../engine/codec/znode-data.ts';
-import { diagnosticsOf, internalsOf } from '../internal/internals-of.ts';
+import { diagnosticsOf } from '../internal/internals-of.ts';
 
 /** For how many paths a client remembers the last valid limit. */
 const REMEMBERED_MAX = 4_096;
@@ -25,18 +25,16 @@ const seenByClient = new WeakMap<object, Map<string, Seen>>();
 export class StoredLimit {
   readonly #session: Session;
   readonly #path: string;
-  readonly #key: string;
   readonly #remembered: Map<string, Seen>;
   #seen: Seen | undefined;
 
   constructor(session: Session, path: string) {
-    const { diagnostics, namespace = '' } = internalsOf(session);
+    const diagnostics = diagnosticsOf(session);
     this.#session = session;
     this.#path = path;
-    this.#key = namespace + path;
     this.#remembered = seenByClient.get(diagnostics) ?? new Map<string, Seen>();
     seenByClient.set(diagnostics, this.#remembered);
-    this.#seen = this.#remembered.get(this.#key);
+    this.#seen = this.#remembered.get(path);
   }
 
   /** Undefined while the default applies. */
@@ -90,8 +88,8 @@ export class StoredLimit {
 
   #remember(seen: Seen): void {
     this.#seen = seen;
-    this.#remembered.delete(this.#key);
-    this.#remembered.set(this.#key, seen);
+    this.#remembered.delete(this.#path);
+    this.#remembered.set(this.#path, seen);
     if (this.#remembered.size > REMEMBERED_MAX) this.#remembered.delete(this.#remembered.keys().next().value!);
   }
 }
