@@ -37,11 +37,6 @@ export const PORT_LIMITS = {
    * timeout.
    */
   http2IdleTimeoutMs: 3_600_000,
-  /**
-   * Interval of pings to HTTP/2 clients. The connection is closed if a ping is still unanswered
-   * when the next is due. 0 disables pings.
-   */
-  http2KeepAliveMs: 0,
   /** Maximum number of concurrent streams on one HTTP/2 connection. */
   http2StreamsMax: 1_024,
   /** Flow-control window of a stream. */

@@ -100,10 +100,6 @@ export class DirectConnection implements StreamCarrier {
   #partialRequest: PartialRequest | undefined;
   /** Monotonic time at which the connection was opened or its last running call finished. */
   idleSinceMs = performance.now();
-  /** Set whenever data arrives. The keepalive timer of `DirectPort` clears it at each check. */
-  hasReceived = true;
-  /** True if the last keepalive check found the connection silent and sent a ping. */
-  isPingPending = false;
 
   /** `socket` is paused, and `head` holds the bytes already read from it, including the magic. */
   constructor(socket: Socket & ChargedSocket, head: Buffer, options: DirectOptions, limits: ResolvedPortLimits) {
@@ -150,7 +146,7 @@ export class DirectConnection implements StreamCarrier {
     return this.#mustHold() || this.#cutter.held > 0;
   }
 
-  /** Sends a ping. It checks that the client is alive, and shows the client that the server is. */
+  /** Sends a ping, which shows the client that the server is alive. */
   ping(): void {
     const isReceiving = this.#hasReceivedSincePing && this.#partialRequest !== undefined;
     this.#hasReceivedSincePing = false;
@@ -199,7 +195,7 @@ export class DirectConnection implements StreamCarrier {
 
   #onData(chunk: Buffer): void {
     if (this.#isOver) return;
-    this.hasReceived = this.#hasReceivedSincePing = true;
+    this.#hasReceivedSincePing = true;
     this.#cutter.push(chunk);
     this.#read();
   }

@@ -19,8 +19,8 @@ const FIRST_CALLS = 16;
  * Serves the direct protocol: zkl's own framing of RPC calls over TCP or TLS, which the Node.js
  * client uses because it costs much less CPU than HTTP/2. The services are the same as over gRPC.
  *
- * This class accepts the connections of one port. It closes idle ones, detects dead ones by pings,
- * and sends heartbeats to clients that wait for a busy server, with one shared timer for each task.
+ * This class accepts the connections of one port. It closes idle ones, and sends heartbeats to
+ * clients that wait for a busy server, with one shared timer for each task.
  */
 export class DirectPort {
   readonly #options: DirectOptions;
@@ -31,10 +31,9 @@ export class DirectPort {
   constructor(options: DirectOptions, limits: ResolvedPortLimits) {
     this.#options = options;
     this.#limits = limits;
-    const { http2IdleTimeoutMs, http2KeepAliveMs } = limits;
+    const { http2IdleTimeoutMs } = limits;
     if (http2IdleTimeoutMs > 0) this.#every(Math.max(50, http2IdleTimeoutMs / 4), () => this.#closeIdle());
     this.#every(UPLOAD_PING_MS, () => this.#pingWaiting());
-    if (http2KeepAliveMs > 0) this.#every(http2KeepAliveMs, () => this.#pingSilent());
   }
 
   /** Takes over a paused socket. `head` holds the bytes read so far, including the magic. */
@@ -91,21 +90,5 @@ export class DirectPort {
    */
   #pingWaiting(): void {
     for (const connection of this.#connections) if (connection.isBehind) connection.ping();
-  }
-
-  /**
-   * Keepalive check: pings a connection that was silent since the previous check, and closes it if
-   * it is still silent at the next one.
-   */
-  #pingSilent(): void {
-    for (const connection of this.#connections) {
-      if (connection.hasReceived) connection.isPingPending = false;
-      else if (connection.isPingPending) connection.destroy();
-      else {
-        connection.isPingPending = true;
-        connection.ping();
-      }
-      connection.hasReceived = false;
-    }
   }
 }

@@ -19,14 +19,12 @@ interface Watched {
   /** Rate limit for streams that the client resets before they are answered. */
   readonly resets: ResetBucket;
   readonly uploads: UploadPings;
-  pinged: boolean;
 }
 
 /**
  * Protects HTTP/2 connections in ways for which node:http2 has no option. It closes connections
- * that are idle, that flood the server with pings, settings or tiny DATA frames, that open and
- * immediately reset streams (CVE-2023-44487), or that stop answering pings. All connections share
- * its timers.
+ * that are idle, that flood the server with pings, settings or tiny DATA frames, or that open and
+ * immediately reset streams (CVE-2023-44487). All connections share its timers.
  */
 export class Http2Guard {
   readonly #limits: ResolvedPortLimits;
@@ -38,14 +36,13 @@ export class Http2Guard {
 
   constructor(limits: ResolvedPortLimits) {
     this.#limits = limits;
-    const { http2IdleTimeoutMs, http2KeepAliveMs } = limits;
+    const { http2IdleTimeoutMs } = limits;
     if (http2IdleTimeoutMs > 0) {
       this.#every(Math.max(50, http2IdleTimeoutMs / 4), () => this.#closeIdle());
     }
     this.#every(UPLOAD_PING_MS, () => {
       for (const { streams, uploads } of this.#sessions.values()) if (streams > 0) uploads.check();
     });
-    if (http2KeepAliveMs > 0) this.#every(http2KeepAliveMs, () => this.#pingAll());
   }
 
   /** Starts guarding a new HTTP/2 session. */
@@ -56,7 +53,6 @@ export class Http2Guard {
       control: new ControlFrames(this.#limits.http2ControlFramesMax, () => bytesWritten(session)),
       resets: new ResetBucket(this.#limits),
       uploads: new UploadPings(session),
-      pinged: false,
     };
     this.#sessions.set(session, watched);
     session.setLocalWindowSize(this.#limits.http2ConnectionWindowBytes);
@@ -119,21 +115,6 @@ export class Http2Guard {
     const deadlineMs = performance.now() - this.#limits.http2IdleTimeoutMs;
     for (const [session, watched] of this.#sessions) {
       if (watched.streams === 0 && watched.idleSinceMs < deadlineMs) session.close();
-    }
-  }
-
-  #pingAll(): void {
-    for (const [session, watched] of this.#sessions) {
-      // A destroyed session stays in the map until its `close` event, and `ping` would throw on it.
-      if (session.destroyed) continue;
-      if (watched.pinged) {
-        end(session, constants.NGHTTP2_NO_ERROR, 'the client did not answer a keepalive ping');
-        continue;
-      }
-      // `ping` returns false if the session is closing or too many pings are outstanding.
-      watched.pinged = session.ping((error) => {
-        if (error === null) watched.pinged = false;
-      });
     }
   }
 }

@@ -126,18 +126,6 @@ describe('timeouts', () => {
     stream.close();
     await until(() => busy.closed);
   });
-
-  it('ends an HTTP/2 connection whose client no longer answers pings', { tags: 'slow' }, async () => {
-    // Longer than the client, which shares this process, may need for an answer on a busy machine.
-    const { port } = await open({ http2KeepAliveMs: 1_000 });
-    const alive = session(port);
-    await get2(alive, '/');
-    const dead = dial(port);
-    const emptySettings = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
-    dead.socket.write(Buffer.concat([Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), emptySettings]));
-    await until(() => dead.closed());
-    expect(await get2(alive, '/lives')).toBe('2.0 /lives');
-  });
 });
 
 describe('caps', () => {
