@@ -12,7 +12,6 @@ import { CallGate } from '../api/rpc/call-gate.ts';
 import { consoleRoute } from '../api/http/console-route.ts';
 import { BrowserGuard } from '../api/http/cors-and-host-guard.ts';
 import { createHttpHandler } from '../api/http/http-handler.ts';
-import { metricsRoute } from '../api/http/metrics-route.ts';
 import type { HttpRequest, HttpResponse } from '../api/http/http-types.ts';
 import { serveAttach, serveExchange } from '../api/grpc/attach-rpc.ts';
 import { toConnectError } from '../api/rpc/connect-error.ts';
@@ -85,7 +84,7 @@ export function composeApi(
     guard,
     valueBytesMax: valueBytesPossible(options.limits),
     logger,
-    httpRoutes: renderMetrics === undefined ? [] : [metricsRoute(renderMetrics)],
+    metrics: renderMetrics,
     serveConsole: consoleRoute(options.console, () => accessControl.status.openToEverybody),
     routes: (router) => addServices(guarded(wrapped(grpc.alongside(router), spans), accessControl), services, handlers),
   });

@@ -4,63 +4,37 @@ import type { Failure } from '../../base/errors/request-failure.ts';
 import type { BrowserGuard } from './cors-and-host-guard.ts';
 import { isConsolePath, type ServeConsole } from './console-route.ts';
 import type { HttpRequest, HttpResponse } from './http-types.ts';
+import { serveMetrics, type RenderMetrics } from './metrics-route.ts';
 import { discardRest } from './request-body.ts';
 import { targetOf } from './request-target.ts';
-import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.ts';
+import { createRpcHandlers, type RpcHandlerOptions } from './rpc-handler.ts';
 import { NO_METHOD } from '../rpc/connect-error.ts';
 
-/** A plain HTTP endpoint on the client port, such as `/metrics`. */
-export interface HttpRoute {
-  /** Matched exactly. Under a policy, a path without an entry in `METHOD_NEEDS` is refused. */
-  readonly path: string;
-  /**
-   * Called for any HTTP method, once the request has passed the browser guard and access control.
-   */
-  readonly serve: (request: HttpRequest, response: HttpResponse) => void;
-}
-
 /** Options of `createHttpHandler`. */
-export interface HttpHandlerOptions extends Pick<RpcHandlerOptions, 'routes' | 'gate' | 'logger'> {
+export interface HttpHandlerOptions extends RpcHandlerOptions {
   readonly guard: BrowserGuard;
-  readonly valueBytesMax: number;
-  /** The paths that are served in addition to the RPC services. */
-  readonly httpRoutes: readonly HttpRoute[];
+  /** Undefined if `/metrics` is not served. */
+  readonly metrics: RenderMetrics | undefined;
   readonly serveConsole: ServeConsole;
 }
-
-/**
- * Space allowed in a response besides one value. A page of children holds up to a megabyte plus one
- * more child, a third more as base64 in JSON, and possibly many names.
- */
-const PAGE_OVERHEAD_BYTES = 8 * 1024 * 1024;
 
 /**
  * Creates the handler for HTTP requests on the client port that the gRPC engine does not take.
  *
  * curl, browsers and gRPC tools must reach the same services under the same rules. So each request
  * first passes the browser guard (CORS, DNS rebinding), then its caller is identified, and then it
- * goes to an RPC service (Connect or gRPC-Web) or to a plain route such as `/metrics`.
+ * goes to an RPC service (Connect or gRPC-Web) or to `/metrics`.
  */
 export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRequest, response: HttpResponse) => void {
-  const { gate, guard } = options;
-  const base64Bytes = Math.ceil((options.valueBytesMax * 4) / 3);
-  const rpc = createRpcHandler({
-    routes: options.routes,
-    gate,
-    logger: options.logger,
-    writeMaxBytes: base64Bytes + PAGE_OVERHEAD_BYTES,
-    // Accept compressed requests, but never compress responses: within a data centre the CPU time
-    // costs more than the bandwidth saves.
-    compressMinBytes: 0xffff_ffff,
-    jsonOptions: { ignoreUnknownFields: false },
-  });
+  const { gate, guard, metrics } = options;
+  const rpc = createRpcHandlers(options);
   const serve = (path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void => {
     if (request.socket.destroyed) return;
-    if (rpc.has(path)) return rpc.serve(path, request, response, permit);
-    const route = options.httpRoutes.find((candidate) => candidate.path === path);
-    if (route === undefined) return notFound(path, request, response);
+    const serveRpc = rpc.get(path);
+    if (serveRpc !== undefined) return serveRpc(request, response, permit);
+    if (path !== '/metrics' || metrics === undefined) return notFound(path, request, response);
     const failure = permit?.checkMethod(path);
-    if (failure === undefined) route.serve(request, response);
+    if (failure === undefined) void serveMetrics(metrics, request, response);
     else refuse(response, failure);
   };
   return (request, response) => {

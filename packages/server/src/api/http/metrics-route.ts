@@ -1,22 +1,17 @@
-import type { HttpRoute } from './http-handler.ts';
 import type { HttpRequest, HttpResponse } from './http-types.ts';
 
 /** Collects the server's metrics in Prometheus text format. */
 export type RenderMetrics = () => Promise<{ readonly contentType: string; readonly text: string }>;
 
-/** The route `GET /metrics` on the client port. */
-export function metricsRoute(metrics: RenderMetrics): HttpRoute {
-  return { path: '/metrics', serve: (request, response) => void answerMetrics(metrics, request, response) };
-}
-
-async function answerMetrics(metrics: RenderMetrics, request: HttpRequest, response: HttpResponse): Promise<void> {
+/** Serves `GET /metrics` on the client port. */
+export async function serveMetrics(render: RenderMetrics, request: HttpRequest, response: HttpResponse): Promise<void> {
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     response.writeHead(405, { allow: 'GET, HEAD' });
     response.end();
     return;
   }
   try {
-    const { contentType, text } = await metrics();
+    const { contentType, text } = await render();
     response.writeHead(200, { 'content-type': contentType });
     response.end(text);
   } catch {

@@ -1,12 +1,6 @@
 import type { Http2Stream } from 'node:http2';
 import type { Writable } from 'node:stream';
-import {
-  Code,
-  ConnectError,
-  createConnectRouter,
-  createContextValues,
-  type ConnectRouterOptions,
-} from '@connectrpc/connect';
+import { Code, ConnectError, createConnectRouter, createContextValues } from '@connectrpc/connect';
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import { createAsyncIterable, type UniversalHandler, type UniversalServerResponse } from '@connectrpc/connect/protocol';
 import { parseTimeout as parseConnectTimeout } from '@connectrpc/connect/protocol-connect';
@@ -40,20 +34,22 @@ const COPIES = 2;
 /** Node.js would queue 64 KiB of a response. In small chunks, those take over 1 MB of memory. */
 const UNCHARGED_BYTES_MAX = 2048;
 
-/** Options of `createRpcHandler`. */
-export interface RpcHandlerOptions extends ConnectRouterOptions {
+/**
+ * Space allowed in a response besides one value. A page of children holds up to a megabyte plus one
+ * more child, a third more as base64 in JSON, and possibly many names.
+ */
+const PAGE_OVERHEAD_BYTES = 8 * 1024 * 1024;
+
+/** Options of `createRpcHandlers`. */
+export interface RpcHandlerOptions {
   readonly routes: (router: Router) => void;
   readonly gate: CallGate;
   readonly logger: Logger;
-  readonly writeMaxBytes: number;
+  readonly valueBytesMax: number;
 }
 
-/** Serves the RPC methods through the Connect library. */
-export interface RpcHandler {
-  has(path: string): boolean;
-  /** Serves a request. Does nothing unless `has(path)` is true. */
-  serve(path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void;
-}
+/** Serves one RPC method through the Connect library. */
+type RpcHandler = (request: HttpRequest, response: HttpResponse, permit: Permit | undefined) => void;
 
 /**
  * Serves Connect, gRPC-Web, and gRPC with JSON messages. It differs from connect-node's own adapter
@@ -64,25 +60,28 @@ export interface RpcHandler {
  * - Errors that Connect raises itself, such as an undecodable or oversized message, carry a typed
  *   detail like all other errors.
  */
-export function createRpcHandler({ routes, gate, logger, ...options }: RpcHandlerOptions): RpcHandler {
+export function createRpcHandlers({ routes, gate, logger, valueBytesMax }: RpcHandlerOptions): Map<string, RpcHandler> {
+  const writeMaxBytes = Math.ceil((valueBytesMax * 4) / 3) + PAGE_OVERHEAD_BYTES;
   const router = createConnectRouter({
-    ...options,
+    writeMaxBytes,
+    // Accept compressed requests, but never compress responses: within a data centre the CPU time
+    // costs more than the bandwidth saves.
+    compressMinBytes: 0xffff_ffff,
+    jsonOptions: { ignoreUnknownFields: false },
     readMaxBytes: gate.options.readMaxBytes,
     acceptCompression: COMPRESSIONS,
     binaryOptions: BINARY_OPTIONS,
   });
   routes(router);
-  const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
-  return {
-    has: (path) => handlers.has(path),
-    serve: (path, request, response, permit) => {
-      const handler = handlers.get(path);
-      if (handler === undefined) return;
-      serve(handler, request, response, permit, gate, options.writeMaxBytes).catch((error: unknown) =>
+  const handlers = new Map<string, RpcHandler>();
+  for (const handler of router.handlers) {
+    handlers.set(handler.requestPath, (request, response, permit) => {
+      serve(handler, request, response, permit, gate, writeMaxBytes).catch((error: unknown) =>
         onFailed(logger, handler, error, response),
       );
-    },
-  };
+    });
+  }
+  return handlers;
 }
 
 async function serve(
