@@ -1,8 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { ServerResponse } from 'node:http';
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import type { Zxid } from '@zkl/consensus';
-import { SessionService, WatchService, type ResponseHeader } from '@zkl/protocol';
+import { SessionService, WatchService } from '@zkl/protocol';
 import type { AdminSource } from '../api/admin/admin-port.ts';
 import { whyNotReady } from '../api/admin/readiness.ts';
 import type { DirectOptions } from '../api/direct/direct-connection.ts';
@@ -152,17 +151,9 @@ function serviceDependencies(
 
 function streamHandlers({ unary, coordination, shutdownSignal }: RoutesDependencies): StreamHandlers {
   const { streams } = coordination;
-  const context = {
-    header: (zxid: Zxid): ResponseHeader => unary.header(zxid),
-    leaderId: () => unary.leaderId,
-    get valueBytesMax(): number {
-      return unary.valueBytesMax;
-    },
-    writeBytesMax: unary.writeBytesMax,
-  };
   return {
-    attach: (stream, permit) => serveAttach(stream, streams, context, permit),
-    exchange: (stream, permit) => serveExchange(stream, streams, context, permit),
+    attach: (stream, permit) => serveAttach(stream, streams, unary, permit),
+    exchange: (stream, permit) => serveExchange(stream, streams, unary, permit),
     watch: (stream, permit) => serveWatch(stream, unary, streams, shutdownSignal, permit),
   };
 }

@@ -6,7 +6,7 @@ import { TestCoordination } from '../../testing/test-coordination.ts';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.ts';
 import { serveAttach, serveExchange } from './attach-rpc.ts';
 
-const CONTEXT = { header: () => create(ResponseHeaderSchema), leaderId: () => 1, valueBytesMax: 1, writeBytesMax: 1 };
+const CONTEXT = { header: () => create(ResponseHeaderSchema), leaderId: 1, valueBytesMax: 1, writeBytesMax: 1 };
 const HELLO = { hello: { layout: 1 } };
 const ATTACH = toBinary(AttachRequestSchema, create(AttachRequestSchema, HELLO));
 const EXCHANGE = toBinary(ExchangeRequestSchema, create(ExchangeRequestSchema, HELLO));
