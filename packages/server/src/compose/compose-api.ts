@@ -120,7 +120,7 @@ function serviceDependencies(
   shutdownSignal: AbortSignal,
 ): RoutesDependencies {
   const { options } = context;
-  const { node, view, levels, levelGate, state, history } = layers.replica;
+  const { levelGate, state } = layers.replica;
   const unary = new UnaryRequests({
     // Unary requests reach the leader in the same way as the requests of a session stream.
     ...layers.coordination.streams,
@@ -131,10 +131,6 @@ function serviceDependencies(
   });
   return {
     options,
-    node,
-    view,
-    levels,
-    memory: { state, history },
     coordination: layers.coordination,
     backups: layers.backups,
     status: layers.status,

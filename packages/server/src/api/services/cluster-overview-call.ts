@@ -4,24 +4,23 @@ import {
   MemberRole,
   OverviewResponseSchema,
   type Diagnostics,
-  type Level,
   type OverviewResponse,
 } from '@zkl/protocol';
 import type { Coordination } from '../../coordination/coordination.ts';
 import { toConnectError } from '../rpc/connect-error.ts';
 import { ROLES, statusToProto, type ClusterServiceDependencies } from './cluster-service.ts';
+import { levelToProto } from './feature-level-service.ts';
 import { listMembers, type MembersServiceDependencies } from './members-service.ts';
 
 /** Dependencies of `InspectService.Overview`. */
 export interface OverviewDependencies extends ClusterServiceDependencies, MembersServiceDependencies {
   readonly coordination: Coordination;
-  readonly level: () => Level;
   readonly diagnostics: () => Promise<Diagnostics>;
 }
 
 /** Implements Overview, and makes this server respond to the other members' queries for it. */
 export function overviewCall(dependencies: OverviewDependencies): () => Promise<OverviewResponse> {
-  const { coordination, status, level, replica } = dependencies;
+  const { coordination, status, replica } = dependencies;
   const { inspection } = coordination;
   inspection.report = async () => {
     const diagnostics = await dependencies.diagnostics();
@@ -33,7 +32,7 @@ export function overviewCall(dependencies: OverviewDependencies): () => Promise<
       diagnostics,
       dataBytes: BigInt(dataBytes),
       dataBytesMax: Number.isFinite(dataBytesMax) ? BigInt(Math.floor(dataBytesMax)) : 0n,
-      ...(isLeader && { memberList: listMembers(dependencies), level: level() }),
+      ...(isLeader && { memberList: listMembers(dependencies), level: levelToProto(dependencies) }),
     });
   };
   // Concurrent calls share one query of the other servers. A finished one is never reused, because
@@ -55,7 +54,7 @@ async function collect(dependencies: OverviewDependencies): Promise<OverviewResp
   return create(OverviewResponseSchema, {
     header: unary.header(unary.state.appliedZxid),
     memberList: leader?.memberList ?? listMembers(dependencies),
-    level: leader?.level ?? dependencies.level(),
+    level: leader?.level ?? levelToProto(dependencies),
     reports: reports.map(({ memberList: _list, level: _level, ...report }) => report),
     removedIds: inspection.activity.removedIds,
     memberChanges: inspection.activity.memberChanges.map(({ votes, ...change }) => ({

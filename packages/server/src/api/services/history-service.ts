@@ -1,13 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
 import { GetHistoryResponseSchema, VersionSchema, type Version, type HistoryService } from '@zkl/protocol';
-import {
-  PAGE_BYTES_DEFAULT,
-  pastVersions,
-  type ChangeHistory,
-  type PastVersion,
-  type ZnodeStateMachine,
-} from '@zkl/state-machine';
+import { PAGE_BYTES_DEFAULT, pastVersions, type PastVersion } from '@zkl/state-machine';
+import type { Replica } from '../../replica/replica.ts';
 import { NEEDS } from '../../security/auth/required-rights.ts';
 import type { Permit } from '../../security/auth/permit.ts';
 import { rejected } from '../../base/errors/request-failure.ts';
@@ -20,20 +15,8 @@ import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.ts';
 const PAGE_VERSIONS_MAX = 1_000;
 const PAGE_VERSIONS_DEFAULT = 100;
 
-/**
- * The current state, and the retained change history from which watches resume and past versions
- * are read.
- */
-export interface HistorySource {
-  readonly state: ZnodeStateMachine;
-  readonly history: ChangeHistory;
-}
-
 /** Implements HistoryService, which returns the past versions of a znode. */
-export function historyService(
-  unary: UnaryRequests,
-  { state, history }: HistorySource,
-): ServiceImpl<typeof HistoryService> {
+export function historyService(unary: UnaryRequests, { state, history }: Replica): ServiceImpl<typeof HistoryService> {
   return {
     getHistory: ({ path, read, untilZxid, pageSize }, context) => {
       const invalid =

@@ -22,7 +22,7 @@ import type { UnaryRequests } from './unary-requests.ts';
 export interface MembersServiceDependencies {
   readonly options: ServerOptions;
   readonly unary: UnaryRequests;
-  readonly replica: Pick<Replica, 'membership' | 'members' | 'node' | 'transport' | 'view' | 'identity'>;
+  readonly replica: Replica;
   /** The port on which this server listens, which the options lack if they say 0. */
   readonly ownPort: () => number;
 }

@@ -12,29 +12,24 @@ import {
   WatchService,
   ZnodeService,
 } from '@zkl/protocol';
-import type { Coordination } from '../../coordination/coordination.ts';
-import type { FeatureLevels } from '../../replica/feature-levels/feature-levels.ts';
-import type { ServerOptions } from '../../options/resolve-options.ts';
-import type { ClusterView } from '../../replica/cluster-view.ts';
-import { valueBytesPossible } from '../../options/message-sizes.ts';
 import type { OpenStream } from '../rpc/rpc-stream.ts';
 import { isDiscardedRead, LOADING } from '../../base/errors/snapshot-still-loading.ts';
 import { toConnectError } from '../rpc/connect-error.ts';
 import { wrapped, type Router, type WrapHandler } from '../rpc/wrapped-router.ts';
 import { authService } from './auth-service.ts';
 import { backupService, type BackupServiceDependencies } from './backup-service.ts';
-import { statusToProto, type ClusterServiceDependencies } from './cluster-service.ts';
+import { statusToProto } from './cluster-service.ts';
 import { healthService } from './health-service.ts';
 import { addReflection } from './reflection/reflection-service.ts';
 import { inspectService, type InspectDependencies } from './inspect-service.ts';
-import { levelService, levelToProto, type LevelServiceDependencies } from './feature-level-service.ts';
+import { levelService } from './feature-level-service.ts';
 import { lockService } from './lock-service.ts';
-import { membersService, type MembersServiceDependencies } from './members-service.ts';
+import { membersService } from './members-service.ts';
 import { registerService } from './register-service.ts';
 import { sessionService } from './session-service.ts';
 import type { UnaryRequests } from './unary-requests.ts';
 import { throughConnect } from './connect-stream.ts';
-import { historyService, type HistorySource } from './history-service.ts';
+import { historyService } from './history-service.ts';
 import { znodeReads } from './znode-reads.ts';
 import { znodeWrites } from './znode-writes.ts';
 
@@ -45,17 +40,7 @@ const COALESCE_MS = 5;
 export type StreamHandlers = Readonly<Record<'attach' | 'exchange' | 'watch', OpenStream>>;
 
 /** Dependencies of all RPC services. */
-export interface RoutesDependencies
-  extends
-    ClusterServiceDependencies,
-    MembersServiceDependencies,
-    BackupServiceDependencies,
-    Pick<InspectDependencies, 'diagnostics' | 'findJobProblems' | 'onDefect'> {
-  readonly coordination: Coordination;
-  readonly memory: HistorySource;
-  readonly view: ClusterView;
-  readonly options: ServerOptions;
-  readonly levels: FeatureLevels;
+export interface RoutesDependencies extends InspectDependencies, Pick<BackupServiceDependencies, 'backups'> {
   /**
    * Aborts open streams when the server stops. Passed only to services with streaming methods,
    * because Connect adds a listener to it for every call.
@@ -71,13 +56,12 @@ export interface RoutesDependencies
  * the result into a response. Every transport calls these same implementations.
  */
 export function addServices(router: Router, dependencies: RoutesDependencies, handlers: StreamHandlers): void {
-  const { unary, view, shutdownSignal, coordination, options } = dependencies;
+  const { unary, replica, shutdownSignal, coordination, options } = dependencies;
   const { toucher, streams } = coordination;
   router.service(ZnodeService, { ...znodeWrites(unary), ...znodeReads(unary) });
-  router.service(HistoryService, historyService(unary, dependencies.memory));
+  router.service(HistoryService, historyService(unary, replica));
   router.service(RegisterService, registerService(unary));
-  const level = () => levelToProto(unary.state.rules, levelCalls(dependencies));
-  const { reportWaits, ...inspect } = inspectService({ ...dependencies, level });
+  const { reportWaits, ...inspect } = inspectService(dependencies);
   const session: ServiceImpl<typeof SessionService> = {
     ...sessionService(unary, toucher),
     reportWaits,
@@ -100,16 +84,16 @@ export function addServices(router: Router, dependencies: RoutesDependencies, ha
     // Status reports this server's view, so it needs no quorum.
     status: () => statusToProto(dependencies.status()),
     ...membersService(dependencies),
-    ...levelService(levelCalls(dependencies)),
+    ...levelService(dependencies),
   });
   multiStep.service(InspectService, inspect);
-  router.service(BackupService, backupService(dependencies));
+  router.service(BackupService, backupService({ ...dependencies, node: replica.node }));
   router.service(
     AuthService,
     authService(() => dependencies.status().policy),
   );
   const needQuorum = [ZnodeService, HistoryService, RegisterService, SessionService, LockService, BackupService];
-  const health = healthService(view, {
+  const health = healthService(replica.view, {
     withQuorum: needQuorum.map(({ typeName }) => typeName),
     withGrace: [WatchService.typeName],
     always: [ClusterService.typeName, InspectService.typeName],
@@ -141,24 +125,5 @@ function retryableAfterDiscard(unary: UnaryRequests): WrapHandler {
     } catch (error) {
       throw isDiscardedRead(error) ? toConnectError(LOADING, unary.leaderId) : error;
     }
-  };
-}
-
-function levelCalls({ unary, view, levels, options }: RoutesDependencies): LevelServiceDependencies {
-  const { serverId } = options;
-  return {
-    unary,
-    get levelMax() {
-      return levels.goal;
-    },
-    members: () => levels.allMembers,
-    leaderId: () => view.leaderId,
-    risesInMs: () => levels.risesInMs,
-    valueProblem: (valueBytes) => {
-      const own = valueBytesPossible(options.limits);
-      const found = own < valueBytes ? { id: serverId, possible: own } : levels.withoutRoom(valueBytes);
-      if (found === undefined) return undefined;
-      return `Server ${found.id} supports values of ${found.possible} bytes at most: first restart it with a higher limits.valueBytesMax, and with limits.historyBytesMax at three times that value.`;
-    },
   };
 }
