@@ -100,20 +100,8 @@ export function addServices(router: Router, dependencies: RoutesDependencies, ha
   });
   router.service(grpcHealthV1.Health, health, { shutdownSignal });
   if (options.reflection) {
-    const all = [
-      ZnodeService,
-      HistoryService,
-      RegisterService,
-      SessionService,
-      LockService,
-      WatchService,
-      ClusterService,
-      InspectService,
-      AuthService,
-      BackupService,
-      grpcHealthV1.Health,
-    ];
-    addReflection(router, all, { shutdownSignal });
+    const others = [WatchService, ClusterService, InspectService, AuthService, grpcHealthV1.Health];
+    addReflection(router, [...needQuorum, ...others], { shutdownSignal });
   }
 }
 
