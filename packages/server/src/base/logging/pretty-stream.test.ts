@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { prettyLine } from './pretty-stream.ts';
+import { prettyLine, type LogLine } from './pretty-stream.ts';
 
-const line = (fields: object): string => `${JSON.stringify({ time: '2026-01-02T03:04:05.678Z', ...fields })}\n`;
+const line = (fields: object): LogLine => ({ time: '2026-01-02T03:04:05.678Z', ...fields }) as LogLine;
 
 it('puts time, level, event, message and facts on one line', () => {
   const pretty = prettyLine(
@@ -28,8 +28,4 @@ it('lets no text start a line or control the terminal', () => {
   expect(first).toContain('a\\n03:04:05.678 info  audit\\u000d\\u001b[2K\\u009b\\u2028\\u202e word=\\u001b[2K');
   expect([first, ...stack].join('')).toMatch(/^[ -~]+$/);
   expect(stack.map((part) => part.slice(0, 3))).toEqual(['  a', '  0']);
-});
-
-it('leaves alone what is no log line', () => {
-  expect(prettyLine('plain text\n', true)).toBe('plain text\n');
 });

@@ -22,12 +22,13 @@ const COLOURS: Readonly<Record<string, string>> = { fatal: '35', error: '31', wa
 export function prettyStream(
   write: (line: string) => void,
   terminal: boolean,
-  replace?: (line: LogLine) => string | undefined,
+  replace: (line: LogLine) => string | undefined,
 ): { write(line: string): void } {
   const colours = terminal && process.env['NO_COLOR'] === undefined;
   return {
     write(line) {
-      const output = replace?.(JSON.parse(line) as LogLine) ?? prettyLine(line, colours);
+      const parsed = JSON.parse(line) as LogLine;
+      const output = replace(parsed) ?? prettyLine(parsed, colours);
       if (output !== '') write(output);
     },
   };
@@ -35,16 +36,9 @@ export function prettyStream(
 
 /**
  * Formats one JSON log line for humans. Only a stack trace takes further lines, and they are all
- * indented. A line that is not JSON is returned unchanged.
+ * indented.
  */
-export function prettyLine(line: string, colours: boolean): string {
-  let parsed: LogLine;
-  try {
-    parsed = JSON.parse(line) as LogLine;
-  } catch {
-    return line;
-  }
-  const { level, time, event, msg, error, ...fields } = parsed;
+export function prettyLine({ level, time, event, msg, error, ...fields }: LogLine, colours: boolean): string {
   const facts = Object.entries(fields).map(([name, value]) => `${name}=${text(value)}`);
   const name = pino.levels.labels[level] ?? String(level);
   const colour = colours ? COLOURS[name] : undefined;
