@@ -24,9 +24,7 @@ export function addInspectCommand(program: Command): void {
         directory,
         flags.records === true ? recordPrinter(flags.json === true) : {},
       );
-      console.log(
-        flags.json === true ? JSON.stringify(toJson(inspection), undefined, indentOf(flags)) : describe(inspection),
-      );
+      console.log(flags.json === true ? toJson(inspection, indentOf(flags)) : describe(inspection));
       if (isDamaged(inspection)) process.exitCode = EXIT_CODES.DAMAGE;
       else if (inspection.identity === undefined && inspection.segments.length + inspection.snapshots.length === 0)
         throw new ServerError('CONFIGURATION', `${directory} has no data of a server: check the path`);
@@ -43,12 +41,9 @@ function isDamaged({ faults, notedDamage }: FolderInspection): boolean {
 }
 
 /** Converts the inspection to plain JSON, with zxids as hexadecimal strings. */
-function toJson(inspection: FolderInspection): unknown {
-  return JSON.parse(
-    JSON.stringify({ ...inspection, damaged: isDamaged(inspection) }, (_key, value: unknown) =>
-      isZxid(value) ? formatZxid(value) : value,
-    ),
-  );
+function toJson(inspection: FolderInspection, indent: number): string {
+  const withZxidsAsText = (_key: string, value: unknown): unknown => (isZxid(value) ? formatZxid(value) : value);
+  return JSON.stringify({ ...inspection, damaged: isDamaged(inspection) }, withZxidsAsText, indent);
 }
 
 function isZxid(value: unknown): value is Zxid {
