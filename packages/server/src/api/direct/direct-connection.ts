@@ -165,7 +165,7 @@ export class DirectConnection implements StreamCarrier {
     if (this.#paused.delete(id)) this.#read();
   }
 
-  /** Finishes a streaming call, with an error or successfully. */
+  /** Finishes a call, with an error or successfully. */
   end(id: number, error: ConnectError | undefined): void {
     const call = this.#calls.get(id);
     if (call === undefined) return;
@@ -396,12 +396,7 @@ export class DirectConnection implements StreamCarrier {
    * the frame belongs to.
    */
   #failAll(error: ConnectError): void {
-    const id = this.#incoming;
-    const call = this.#calls.get(id);
-    if (call !== undefined) {
-      this.#end(id, refusalIn(refusalOf(error)));
-      call.onGone();
-    }
+    this.end(this.#incoming, error);
     this.#isEnding = true;
     this.#socket.destroySoon();
   }
