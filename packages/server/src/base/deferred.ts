@@ -1,9 +1,5 @@
 /** A promise together with the functions that resolve and reject it. */
-export interface Deferred<T> {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T) => void;
-  readonly reject: (reason: Error) => void;
-}
+export type Deferred<T> = PromiseWithResolvers<T>;
 
 /** Like `Promise.withResolvers`, but a rejection that is never awaited is not reported. */
 export function deferred<T>(): Deferred<T> {
