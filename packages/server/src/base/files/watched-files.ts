@@ -38,8 +38,6 @@ export interface FileGroup<Files extends ByOption, Value> {
 /** The most recent valid value parsed from a group of files. */
 export interface Watched<Value> {
   readonly value: Value;
-  /** Stops reloading the files. */
-  stop(): void;
 }
 
 /** Whether the last reload of a group has failed. */
@@ -91,7 +89,7 @@ export class WatchedFiles {
     const texts = Object.fromEntries(
       named(files).map(([option, file]) => [option, readTextFileSync(option, file, decode)]),
     );
-    const watched = { value: parseAtStart(() => parse(texts as Files)), stop: () => void this.#entries.delete(entry) };
+    const watched = { value: parseAtStart(() => parse(texts as Files)) };
     const take = async (newTexts: ByOption): Promise<void> => {
       const value = await parseAsync(newTexts as Files);
       if (!this.#entries.has(entry)) return;
