@@ -61,8 +61,8 @@ export class Conditions {
   readonly #options: ConditionsOptions;
   #isFull = false;
   #diskTimer: NodeJS.Timeout | undefined;
+  /** Set while the quorum is lost, also after it has fired. */
   #quorumTimer: NodeJS.Timeout | undefined;
-  #isQuorumLost = false;
   #hasServed = false;
   #status: Watched | undefined;
   #refused = 0;
@@ -156,10 +156,8 @@ export class Conditions {
       this.#hasServed = true;
       clearTimeout(this.#quorumTimer);
       this.#quorumTimer = undefined;
-      this.#isQuorumLost = false;
-    } else if (!this.#isQuorumLost) {
-      this.#isQuorumLost = true;
-      this.#quorumTimer = setTimeout(() => this.#logNotServing(), NOT_SERVING_MS).unref();
+    } else {
+      this.#quorumTimer ??= setTimeout(() => this.#logNotServing(), NOT_SERVING_MS).unref();
     }
   }
 
