@@ -145,18 +145,13 @@ export class TestCluster {
    * Simulates a network failure by destroying the sockets between two servers, in both directions.
    */
   disconnect(a: ServerId, b: ServerId): void {
-    for (const [to, from] of [
-      [a, b],
-      [b, a],
-    ] as const) {
-      const peer = this.get(to);
-      for (const [socket, sender] of peer.sockets) if (sender === from) socket.destroy();
-    }
+    this.cut(a, b);
+    this.cut(b, a);
   }
 
-  /** Destroys all incoming peer connections of server `to`. */
-  cut(to: ServerId): void {
-    for (const socket of this.get(to).sockets.keys()) socket.destroy();
+  /** Destroys the incoming peer connections of server `to`: all, or those of server `from`. */
+  cut(to: ServerId, from?: ServerId): void {
+    for (const [socket, sender] of this.get(to).sockets) if (from === undefined || sender === from) socket.destroy();
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,4 @@
-import { TestCluster } from './peer-cluster.ts';
+import { RecordedEvents, TestCluster } from './peer-cluster.ts';
 
 /**
  * Runs a peer transport in a separate process, for tests that kill a peer. The arguments are its
@@ -12,10 +12,5 @@ for (const other of others) {
   const [otherId, otherPort] = other.split(':').map(Number);
   cluster.members.set(otherId ?? 0, { host: '127.0.0.1', port: otherPort ?? 0 });
 }
-await peer.transport.start({
-  onMessage: () => undefined,
-  onPeerUp: () => undefined,
-  onPeerLost: () => undefined,
-  onSnapshot: () => Promise.resolve(),
-});
+await peer.transport.start(new RecordedEvents());
 process.stdout.write(`${peer.port.address.port}\n`);
