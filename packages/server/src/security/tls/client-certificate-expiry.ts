@@ -45,16 +45,12 @@ export class CertifiedClients {
   #sweep(): void {
     const nowMs = Date.now();
     const trusted = this.#trusted();
+    const isTrusted = (authorities: Authorities): boolean => authorities.isSubsetOf(trusted);
     const stillTrusted = new Map<Authorities, boolean>();
     const toReverify: TLSSocket[] = [];
     for (const [secure, { expiresAtMs, authorities }] of this.#clients) {
-      if (!stillTrusted.has(authorities))
-        stillTrusted.set(
-          authorities,
-          [...authorities].every((one) => trusted.has(one)),
-        );
       if (expiresAtMs < nowMs) secure.destroy();
-      else if (stillTrusted.get(authorities) === false) toReverify.push(secure);
+      else if (!stillTrusted.getOrInsertComputed(authorities, isTrusted)) toReverify.push(secure);
     }
     // Keep the disconnect rate computed for the initial backlog, so that it does not slow down as
     // the backlog shrinks.
