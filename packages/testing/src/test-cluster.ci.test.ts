@@ -116,6 +116,22 @@ describe('a test cluster', () => {
     expect(() => cluster.server(1).server).toThrow('WRONG_STATE');
   });
 
+  it('restarts a server that failed while it was paused', async () => {
+    await using cluster = await startTestCluster({ servers: 3 });
+    const leader = await cluster.leader();
+    const follower = cluster.servers.find((server) => server !== leader)!;
+    follower.failDisk('EIO');
+    follower.slowDisk(200);
+    await cluster.client({ of: [leader.id], discover: false }).create('/a', 'kept');
+    follower.pause();
+    await follower.server.failed;
+    follower.failDisk(undefined);
+    follower.slowDisk(0);
+    await cluster.restart(follower.id);
+    const there = cluster.client({ of: [follower.id], discover: false });
+    expect(text((await there.get('/a')).data)).toBe('kept');
+  });
+
   it('lets many run side by side', async () => {
     const clusters = await Promise.all(Array.from({ length: 4 }, () => startTestCluster({ servers: 3 })));
     try {

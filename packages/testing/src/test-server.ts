@@ -117,7 +117,6 @@ export class TestServer {
    */
   async kill(): Promise<void> {
     const { server } = this;
-    if (this.#state === 'paused') this.#thaw();
     this.#onGone(server);
     this.#network.reset(this.id);
     this.#clock.resume();
@@ -177,6 +176,7 @@ export class TestServer {
     if (this.#server !== server) return;
     this.#server = undefined;
     this.#state = 'down';
+    this.#thaw();
   }
 }
 
