@@ -22,7 +22,9 @@ export const flood: RowGroup = {
         // Without a warm-up, ZooKeeper does not wait for its compilers, which would fill the disk.
         const bulk = await measureLoad(bench, cluster, { ...BULK, ms: warmupMs + ms, 'warmup-ms': 0 });
         const end = await occasional.next('end');
-        record('flood', Object.fromEntries(['p50', 'p99', 'errors'].map((name) => [name, numberOf(end, name)])));
+        // If every write has failed, the generator reports latencies of 0.
+        const names = numberOf(end, 'p50') > 0 ? ['p50', 'p99', 'errors'] : ['errors'];
+        record('flood', Object.fromEntries(names.map((name) => [name, numberOf(end, name)])));
         record('flood-bulk', bulk);
       });
     }),
