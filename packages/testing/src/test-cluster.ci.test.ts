@@ -119,12 +119,15 @@ describe('a test cluster', () => {
   it('restarts a server that failed while it was paused', async () => {
     await using cluster = await startTestCluster({ servers: 3 });
     const leader = await cluster.leader();
-    const follower = cluster.servers.find((server) => server !== leader)!;
-    follower.failDisk('EIO');
-    follower.slowDisk(200);
+    const follower = cluster.servers.find(({ id }) => id !== leader.id)!;
+    // The other servers commit the write, while this one's disk is still busy with it.
+    follower.slowDisk(300);
     await cluster.client({ of: [leader.id], discover: false }).create('/a', 'kept');
     follower.pause();
-    await follower.server.failed;
+    follower.failDisk('EIO');
+    const { server } = follower;
+    await server.failed;
+    await server.stop();
     follower.failDisk(undefined);
     follower.slowDisk(0);
     await cluster.restart(follower.id);
