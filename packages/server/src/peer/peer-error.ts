@@ -94,10 +94,9 @@ export function isMisconfiguration(code: PeerErrorCode): boolean {
   return MISCONFIGURATIONS.has(code);
 }
 
-/** The level at which to log a failure. A normal step of a start or shutdown needs no warning. */
-export function logLevelOf(code: PeerErrorCode): 'error' | 'warn' | 'info' {
-  if (isMisconfiguration(code)) return 'error';
-  return code === 'STOPPING' || code === 'NOT_PREPARED' ? 'info' : 'warn';
+/** Whether a failure is a normal step of a server's start or shutdown, and needs no warning. */
+export function isRoutine(code: PeerErrorCode): boolean {
+  return code === 'STOPPING' || code === 'NOT_PREPARED';
 }
 
 const MISCONFIGURATIONS: ReadonlySet<PeerErrorCode> = new Set<PeerErrorCode>([

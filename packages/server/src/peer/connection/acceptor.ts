@@ -3,7 +3,7 @@ import type { Logger } from '../../base/logging/logger.ts';
 import { HANDSHAKE_FRAME_BYTES_MAX } from '../frames/frame.ts';
 import { FrameSocket } from './frame-socket.ts';
 import { acceptHandshake, afterMagic, type LocalIdentity, type IncomingPeer } from './handshake.ts';
-import { logLevelOf, PeerError, peerErrorOf } from '../peer-error.ts';
+import { isMisconfiguration, isRoutine, PeerError, peerErrorOf } from '../peer-error.ts';
 import type { ResolvedPeerLimits } from '../peer-limits.ts';
 
 /**
@@ -123,6 +123,8 @@ export class Acceptor {
     }
     if (this.#logged.size >= LOG_MEMORY_MAX) this.#logged.clear();
     this.#logged.set(key, nowMs);
-    this.#options.logger[logLevelOf(error.code)](fields, error.message);
+    if (isMisconfiguration(error.code)) this.#options.logger.error(fields, error.message);
+    else if (isRoutine(error.code)) this.#options.logger.info(fields, error.message);
+    else this.#options.logger.warn(fields, error.message);
   }
 }

@@ -3,7 +3,7 @@ import type { Logger } from '../../base/logging/logger.ts';
 import { formatAddress } from '../../options/parse-member-addresses.ts';
 import { dialPeer, type Dialled, type PeerAddress } from './dial.ts';
 import type { LocalIdentity } from './handshake.ts';
-import { isMisconfiguration, logLevelOf, peerErrorOf, type PeerError } from '../peer-error.ts';
+import { isMisconfiguration, isRoutine, peerErrorOf, type PeerError } from '../peer-error.ts';
 import type { ResolvedPeerLimits } from '../peer-limits.ts';
 
 /**
@@ -151,8 +151,10 @@ export class Dialer {
     const fields = { event: 'peer_dial_failed', peer: this.#options.peer, address, code: error.code };
     if (performance.now() < this.#quietUntilMs && !isMisconfiguration(error.code))
       return this.#options.logger.debug(fields, error.message);
-    const isRepeat = this.#logged.get(address) === error.code;
-    this.#options.logger[isRepeat ? 'debug' : logLevelOf(error.code)](fields, error.message);
+    if (this.#logged.get(address) === error.code) this.#options.logger.debug(fields, error.message);
+    else if (isMisconfiguration(error.code)) this.#options.logger.error(fields, error.message);
+    else if (isRoutine(error.code)) this.#options.logger.info(fields, error.message);
+    else this.#options.logger.warn(fields, error.message);
     this.#logged.set(address, error.code);
   }
 }
