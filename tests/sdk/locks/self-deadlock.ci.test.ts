@@ -12,6 +12,7 @@ import {
   type Session,
 } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { RELEASE } from '../../../packages/client-sdk/src/client/internals.ts';
 import { abandonHandles } from '../../support/cleanup.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { RARELY } from '../../support/stored-job.ts';
@@ -50,7 +51,7 @@ afterEach(async () => {
   vi.restoreAllMocks();
   expect([
     timers.size,
-    (globalThis as Record<symbol, Map<string, object>>)[Symbol.for('zkl.locks')]?.size ?? 0,
+    (globalThis as Record<symbol, Map<string, object>>)[Symbol.for(`zkl.locks.${RELEASE}`)]?.size ?? 0,
   ]).toEqual([0, 0]);
 });
 

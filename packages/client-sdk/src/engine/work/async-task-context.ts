@@ -50,8 +50,11 @@ interface Tracking {
   readonly running: WeakSet<Task>;
 }
 
-/** The state is global, because a process may load the client in both module formats. */
-const TRACKING = Symbol.for('zkl.tasks.2');
+/**
+ * The state is global, because a process may load the client in both module formats. The number
+ * changes with {@link Task}, so that the client of another release does not share it.
+ */
+const TRACKING = Symbol.for('zkl.tasks.3');
 const { storage, running } = ((globalThis as { [TRACKING]?: Tracking })[TRACKING] ??= {
   storage: createContextStorage(),
   running: new WeakSet(),

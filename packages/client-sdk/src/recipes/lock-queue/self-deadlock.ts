@@ -11,6 +11,7 @@
 import { backgroundTimeout } from '../../base/runtime/keep-process-alive.ts';
 import { dispose } from '../../base/signals/join-signals.ts';
 import type { Session } from '../../client/api/session.ts';
+import { RELEASE } from '../../client/internals.ts';
 import type { Diagnostics } from '../../engine/shared/background-diagnostics.ts';
 import { enclosingTasks, isRunning, type Task } from '../../engine/work/async-task-context.ts';
 import { internalsOf } from '../internal/internals-of.ts';
@@ -132,8 +133,11 @@ function mayBeOwn(holder: Holder, { diagnostics, order, task }: Waiter): boolean
 
 type Locks = Map<string, LocalLock>;
 
-/** The locks are global, because a reload may evaluate this module again as well. */
-const LOCKS = Symbol.for('zkl.locks');
+/**
+ * The locks are global, because a reload may evaluate this module again as well. The client of
+ * another release in the same process would call their methods with other arguments.
+ */
+const LOCKS = Symbol.for(`zkl.locks.${RELEASE}`);
 /** For clients whose cluster is not known, as in a browser. */
 const locksByClient = new WeakMap<Diagnostics, Locks>();
 
