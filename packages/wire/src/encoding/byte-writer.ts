@@ -187,7 +187,7 @@ export class ByteReader {
   }
 }
 
-/** @throws RangeError when it is no whole number that a varint carries. */
+/** @throws RangeError if the value is not an integer that a varint can encode. */
 export function checkedCount(value: number): number {
   if (!Number.isSafeInteger(value) || value < 0) throw new RangeError('expected an integer from 0 to 2^53 - 1');
   return value;
