@@ -125,14 +125,29 @@ describe('a test cluster', () => {
     await cluster.client({ of: [leader.id], discover: false }).create('/a', 'kept');
     follower.pause();
     follower.failDisk('EIO');
-    const { server } = follower;
-    await server.failed;
-    await server.stop();
+    await follower.server.failed;
     follower.failDisk(undefined);
     follower.slowDisk(0);
     await cluster.restart(follower.id);
     const there = cluster.client({ of: [follower.id], discover: false });
     expect(text((await there.get('/a')).data)).toBe('kept');
+  });
+
+  it('restarts a server as soon as its disk has failed', async () => {
+    await using cluster = await startTestCluster({ servers: 1 });
+    const server = cluster.server(1);
+    const client = cluster.client();
+    for (let round = 0; round < 3; round++) {
+      await client.put('/before', `${round}`);
+      const { failed } = server.server;
+      server.failDisk('EIO');
+      const written = Promise.allSettled([client.put('/during', '')]);
+      await failed;
+      server.failDisk(undefined);
+      await cluster.restart(1);
+      await written;
+      expect(text((await client.get('/before')).data)).toBe(`${round}`);
+    }
   });
 
   it('lets many run side by side', async () => {

@@ -33,6 +33,8 @@ export class TestServer {
   readonly #disk = new TestDisk();
   #clock = new TestClock();
   #server: ZklServer | undefined;
+  /** A server that has failed is down at once, but uses the disk until it has stopped. */
+  #failedServer: ZklServer | undefined;
   #state: TestServerState = 'down';
   #unblock: (() => void) | undefined;
 
@@ -86,6 +88,9 @@ export class TestServer {
    */
   async start(): Promise<void> {
     if (this.#state !== 'down') throw new TestClusterError('WRONG_STATE', `server ${this.id} is already running`);
+    // An error of that stop is in the server's log, and must not prevent the restart.
+    if (this.#failedServer !== undefined) await this.#failedServer.stop({ graceful: false }).catch(() => undefined);
+    this.#failedServer = undefined;
     const clock = new TestClock(() => this.clockOffsetMs);
     const server = await createServerIn(
       {
@@ -105,6 +110,7 @@ export class TestServer {
     void server.failed.then((cause) => {
       if (cause.code === 'INTERNAL' && cause.cause instanceof ConsensusFault)
         this.bug ??= new TestClusterError('SERVER_FAILED', `server ${this.id} stopped: ${cause.message}`, { cause });
+      this.#failedServer = server;
       this.#onGone(server);
     });
     // Callers poll the status instead of awaiting `ready`.
